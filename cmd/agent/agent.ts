@@ -5,6 +5,7 @@
  *   sources ─► processor (pipeline, limits, batching) ─► sink (disk queue and senders, or a bucket)
  */
 import { collectGarbage } from "../../adapters/runtime/bun/gc.ts";
+import type { CollectorHooks } from "../../core/agent/collector-hooks.ts";
 import { checkClients } from "../../core/agent/config/client.ts";
 import type { AgentConfig } from "../../core/agent/config/config.ts";
 import type { Entry } from "../../core/agent/entry.ts";
@@ -12,6 +13,7 @@ import { AGENT_FAMILIES } from "../../core/agent/metric-families.ts";
 import type { Inspector } from "../../core/agent/pipeline.ts";
 import { PipelineMetrics } from "../../core/agent/pipeline-metrics.ts";
 import { EntryProcessor, type Put } from "../../core/agent/processor.ts";
+import type { Post } from "../../core/agent/sender.ts";
 import type { TargetStatus } from "../../core/agent/status-pages.ts";
 import type { Logger } from "../../core/ports/logger.ts";
 import { Metrics } from "../../core/server/telemetry/metrics.ts";
@@ -36,6 +38,8 @@ export interface AgentOptions {
   readonly inspector?: Inspector | undefined;
   /** Called as lines are passed to the sink. */
   readonly onProgress?: (lines: number, bytes: number) => void;
+  /** Set when the agent runs inside the server, which takes its batches through `post`. */
+  readonly collector?: { readonly post: Post; readonly hooks: readonly CollectorHooks[] };
 }
 
 interface AgentDeps extends Sources {
@@ -46,6 +50,8 @@ interface AgentDeps extends Sources {
 
 /** The interval at which buffering stages and batches are checked for timeouts. */
 const TICK_MS = 50;
+/** The collector has no timeout below a second, and an idle server should seldom wake up. */
+const COLLECTOR_TICK_MS = 500;
 
 export class Agent {
   readonly config: AgentConfig;
@@ -65,7 +71,7 @@ export class Agent {
     const put: Put = (batches, positions) => {
       for (const { entries, lineBytes } of batches) onProgress?.(entries, lineBytes);
       // The stages' temporary objects are garbage now, and a young-generation collection is cheap.
-      collectGarbage(false);
+      if (options.collector === undefined) collectGarbage(false);
       return sink.put(batches, positions);
     };
     const processor = new EntryProcessor(
@@ -113,7 +119,7 @@ export class Agent {
     reading.catch(beginShutdown);
     try {
       while (!signal.aborted && !processor.isRejected) {
-        await runtime.clock.sleep(TICK_MS, signal);
+        await runtime.clock.sleep(this.#options.collector ? COLLECTOR_TICK_MS : TICK_MS, signal);
         await processor.tick();
       }
       finished.abort();
@@ -123,6 +129,10 @@ export class Agent {
       for (const source of sources) source.close?.();
       await sink.close();
     }
+  }
+
+  get isBehind(): boolean {
+    return this.#deps.sink.isBehind?.() ?? false;
   }
 
   targets(): TargetStatus[] {

@@ -3,6 +3,7 @@
  * the runtime's clock, logger and metrics.
  */
 import { openGeoIpDatabase } from "../../adapters/geoip/geoip.ts";
+import type { CollectorHooks } from "../../core/agent/collector-hooks.ts";
 import type { AgentConfig, ScrapeConfig } from "../../core/agent/config/config.ts";
 import { compilePipeline, type Inspector } from "../../core/agent/pipeline.ts";
 import { PipelineMetrics } from "../../core/agent/pipeline-metrics.ts";
@@ -20,6 +21,8 @@ export interface JobDeps {
   readonly meter: Meter;
   readonly metrics: PipelineMetrics;
   readonly inspector?: Inspector | undefined;
+  /** The hooks of each scrape config, in the same order. */
+  readonly collector?: { readonly hooks: readonly CollectorHooks[] };
 }
 
 /**
@@ -30,11 +33,11 @@ export function createJobs(
   { scrapes }: AgentConfig,
   deps: JobDeps,
 ): { job: Job; scrape: ScrapeConfig }[] {
-  return scrapes.map((scrape) => {
+  return scrapes.map((scrape, index) => {
     try {
       // This call only checks that the encoding is known.
       LineSplitter.forEncoding(scrape.encoding);
-      return { job: createJob(scrape, deps), scrape };
+      return { job: createJob(scrape, deps, deps.collector?.hooks[index]), scrape };
     } catch (error) {
       throw new Error(
         `failed to make file target manager: ${errorMessage(error)} (job ${scrape.jobName})`,
@@ -53,7 +56,11 @@ export function checkJobs(config: AgentConfig, logger = NOOP_LOGGER): void {
   });
 }
 
-function createJob({ jobName, stages }: ScrapeConfig, deps: JobDeps): Job {
+function createJob(
+  { jobName, stages }: ScrapeConfig,
+  deps: JobDeps,
+  collector?: CollectorHooks,
+): Job {
   const { clock, random, search } = runtime;
   const { logger, meter, metrics, inspector } = deps;
   const stageDeps: StageDeps = {
@@ -70,6 +77,6 @@ function createJob({ jobName, stages }: ScrapeConfig, deps: JobDeps): Job {
     },
   };
   const pipeline = compilePipeline(stages, stageDeps, inspector);
-  const job: Job = { name: jobName, pipeline, pausedUntilMs: 0 };
+  const job: Job = { name: jobName, pipeline, pausedUntilMs: 0, collector };
   return job;
 }

@@ -4,6 +4,7 @@
  */
 
 import type { Role } from "../../core/config/targets.ts";
+import type { Distributor } from "../../core/ingest/distributor/distributor.ts";
 import type { Admin } from "../../core/server/http/services.ts";
 import { ModuleManager } from "../../core/server/lifecycle/module-manager.ts";
 import { withShutdownTimeout } from "../../core/server/lifecycle/shutdown-timeout.ts";
@@ -12,6 +13,7 @@ import type { LineLogger } from "../../core/server/telemetry/logger.ts";
 import { runtime } from "../platform/runtime.ts";
 import { createAdmin } from "./admin-service.ts";
 import type { AppSettings } from "./config.ts";
+import { collectorModule, type StartCollector } from "./modules/collector.ts";
 import { compactorModule } from "./modules/compactor.ts";
 import { createContext, sharedModules } from "./modules/context.ts";
 import { distributorModule } from "./modules/distributor.ts";
@@ -35,7 +37,10 @@ export interface App {
 }
 
 /** Starts the modules of the configured `-target`, and resolves once they have all started. */
-export async function startApp(settings: AppSettings): Promise<App> {
+export async function startApp(
+  settings: AppSettings,
+  startCollector?: StartCollector,
+): Promise<App> {
   const context = await createContext(settings);
   const { logger } = context.telemetry;
   const { promise: stopRequested, resolve: requestStop } = Promise.withResolvers<void>();
@@ -49,7 +54,14 @@ export async function startApp(settings: AppSettings): Promise<App> {
   const roleModules = { ingester, querier, frontend, scheduler, rules: rulerApi };
   // This is a function because `manager` is created later.
   const getAdmin = (): Admin => createAdmin(settings, { modules: manager, logger });
-  const server = httpModule(context, roleModules, { tracing, admin: getAdmin, requestStop });
+  const getDistributor = (): Distributor => server.instance.distributor!;
+  const collector = startCollector && collectorModule(context, getDistributor, startCollector);
+  const server = httpModule(context, roleModules, {
+    tracing,
+    admin: getAdmin,
+    requestStop,
+    extraRoutes: collector ? [collector.route] : [],
+  });
 
   const modules = [
     ...sharedModules(context),
@@ -69,8 +81,10 @@ export async function startApp(settings: AppSettings): Promise<App> {
     readOnlyModule(context),
     rulerApi,
     rulerEvaluationModule(context, rulerApi),
+    ...(collector ? [collector] : []),
   ];
-  const manager = new ModuleManager(listModuleNames(settings, context.roles), modules, {
+  const names = [...listModuleNames(settings, context.roles), ...(collector ? ["collector"] : [])];
+  const manager = new ModuleManager(names, modules, {
     logger,
     runShutdown: async (stop) => {
       const canRelyOnWal = ingester === undefined || (await ingester.isCoveredByWal());

@@ -53,6 +53,8 @@ function sameKeysInBlocks(
  * parent block "" is the top level. A listed name may also be a whole block.
  */
 const KEYS_READ_BY_FILE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  "core/config/collect-sources.ts": { collect: "sources" },
+  "cmd/server/modules/collector.ts": { collect: "tenant" },
   "cmd/cli/serve/serve.ts": {
     "": "legacy_read_target",
   },

@@ -58,6 +58,7 @@ export interface ServerDeps {
 
 export interface Server {
   readonly url: string;
+  readonly distributor: Distributor | undefined;
   /** Handles HTTP carried over gRPC. */
   readonly handleRpc: (request: Request, call: ServerCallContext) => Response | Promise<Response>;
   /** Handles requests from the query queue, bypassing the local frontend. */
@@ -153,6 +154,7 @@ export async function startHttpServer(
   let stopped: Promise<void> | undefined;
   return {
     url: listening.url,
+    distributor,
     handleRpc: (request, call) => grpcApp.fetch(request, identifyCaller(request, call)),
     handleQueued: (request) => queueApp.fetch(request, QUERY_QUEUE_CALLER),
     stop: (waitMs) => {

@@ -11,6 +11,7 @@ import "./cases/alerts.ts";
 import "./cases/line-list.ts";
 import "./cases/live-tail.ts";
 import "./cases/operations.ts";
+import "./cases/sources.ts";
 import "./cases/escaping.ts";
 import "./cases/behind-proxy.ts";
 import "./cases/trial.ts";

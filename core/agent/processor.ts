@@ -12,6 +12,7 @@ import { toHex } from "../lib/bytes/text.ts";
 import type { Clock, Random } from "../ports/clock.ts";
 import type { Meter } from "../ports/meter.ts";
 import { type Batch, Batcher } from "./batcher.ts";
+import type { CollectorHooks } from "./collector-hooks.ts";
 import type { AgentConfig } from "./config/config.ts";
 import { Entry, type Origin } from "./entry.ts";
 import type { Lines } from "./entry-writer.ts";
@@ -45,6 +46,8 @@ export interface Job {
   readonly pipeline: Pipeline;
   /** A `limit` stage has paused the job until this time. */
   pausedUntilMs: number;
+  /** Set for a job of `serve --collect`. */
+  readonly collector?: CollectorHooks | undefined;
 }
 
 /** The job and labels that a source's lines belong to. */
@@ -115,17 +118,20 @@ export class EntryProcessor {
   }
 
   process(job: Job, entry: Entry): void {
+    if (job.collector !== undefined && entry.time < job.collector.sinceNs) return;
+    job.collector?.observe(entry);
     job.pipeline.run(entry, this.#deliver);
   }
 
   /**
    * Processes lines for every destination. Returns the number consumed, which is lower than the
-   * count if a job is paused.
+   * count if a job is paused. Without `times`, lines get the current time.
    */
   processLines(
     destinations: readonly Destination[],
     lines: Lines,
     getOrigin?: (row: number) => Origin,
+    times?: BigInt64Array,
   ): number {
     const { clock, printEntry } = this.#options;
     const { text, starts, ends, count } = lines;
@@ -134,6 +140,7 @@ export class EntryProcessor {
     if (
       this.#limits.areDisabled &&
       printEntry === undefined &&
+      times === undefined &&
       destinations.every(({ job }) => job.pipeline.isEmpty)
     ) {
       // Fast path: the lines are copied without creating entries.
@@ -145,7 +152,7 @@ export class EntryProcessor {
       const line = rawText(text.subarray(starts[row], ends[row]));
       let isPaused = false;
       for (const { job, labels } of destinations) {
-        this.process(job, new Entry(labels, time, line, getOrigin?.(row)));
+        this.process(job, new Entry(labels, times?.[row] ?? time, line, getOrigin?.(row)));
         isPaused ||= this.pausedUntilMs(job) > now;
       }
       if (isPaused) return row + 1;

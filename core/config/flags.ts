@@ -88,7 +88,13 @@ export function readProgramFlags<Name extends string>(
     const arg = args[index]!;
     // Match one or two dashes, the name, and an optional `=value`.
     const [, name, inlineValue] = /^--?([^-=][^=]*)(?:=([\s\S]*))?$/.exec(arg) ?? [];
-    if (name === undefined) throw createFlagError(badSyntaxMessage(arg));
+    if (name === undefined) {
+      const followsGlob = /^--?collect$/.test(args[index - 2] ?? "");
+      const hint = followsGlob
+        ? "; put a glob in quotes, and repeat --collect for each source"
+        : "";
+      throw createFlagError(badSyntaxMessage(arg) + hint);
+    }
     const key = keys.get(name) ?? keys.get(name.replace(LEGACY_COMPACTOR_PREFIX, "compactor."));
     if (key === undefined && !Object.hasOwn(flagSet.process, name))
       throw unknownFlagError(name, arg.startsWith("--") ? "--" : "-", flagSet);

@@ -124,6 +124,10 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
     throw new ConfigError("flag", message, [{ text: message }]);
   }
   const explicitLayers = [...overrideLayers, file.layer];
+  if (isReadOnly && new Config(explicitLayers).list("collect.sources").length > 0) {
+    const message = "--collect cannot be combined with --read-only, which stores nothing";
+    throw new ConfigError("flag", message, [{ text: message }]);
+  }
   // Only a file or `--store` can switch the built-in configuration to an object store. Earlier
   // releases kept data on the local disk despite other storage flags, so honouring those flags now
   // would hide that data.

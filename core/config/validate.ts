@@ -8,6 +8,7 @@ import { isValidUrlTemplate } from "../lib/net/url-template.ts";
 import { OBJECT_STORES, S3_STORAGE_CLASSES } from "../model/object-stores.ts";
 import { DAY_MS } from "../model/schema.ts";
 import { ENCODINGS } from "../ports/codecs.ts";
+import { collectProblems } from "./collect-sources.ts";
 import type { Config } from "./config.ts";
 import { dayMs } from "./day.ts";
 import { KEYS, type Key } from "./keys.ts";
@@ -34,6 +35,7 @@ export function configProblems(config: Config, nowMs: number | undefined): reado
     ["invalid compactor config: ", compactorProblems(config)],
     ["invalid auth config: ", authProblems(config)],
     ["invalid page config: ", config.items("page.links").flatMap(linkProblems)],
+    ["", collectProblems(config)],
     ["", indexShardProblems(config)],
     ["", enumProblems(config)],
     ["", targetProblems(config)],

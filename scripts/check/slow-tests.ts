@@ -18,6 +18,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "adapters/runtime/bun/gc.test.ts",
   "adapters/runtime/bun/serve.test.ts",
   "adapters/runtime/bun/tls-proxy.test.ts",
+  "cmd/agent/collect/collector.test.ts",
   "cmd/agent/files/edge-cases.test.ts",
   "cmd/agent/files/recognition.test.ts",
   "cmd/agent/files/rotation.test.ts",

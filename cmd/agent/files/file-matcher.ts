@@ -82,7 +82,7 @@ export class FileMatcher {
         const excludedNames = excluded.get(exclude) ?? new Set(expandGlob(exclude));
         excluded.set(exclude, excludedNames);
         for (const name of expandGlob(path).sort())
-          if (!excludedNames.has(name))
+          if (!excludedNames.has(name) && !target.job.collector?.isOwnFile(name))
             files.set(name, files.get(name)?.concat(target) ?? onlyTarget);
         this.#validTargets.push(target);
       } catch (error) {

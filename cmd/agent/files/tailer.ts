@@ -6,6 +6,7 @@
  */
 import { formatFileFingerprint } from "../../../adapters/disk/file-identity.ts";
 import type { FileBlock, TailedFile } from "../../../adapters/disk/tailed-file.ts";
+import type { TimeLines } from "../../../core/agent/collector-hooks.ts";
 import type { Reader } from "../../../core/agent/entry.ts";
 import { LabelSet } from "../../../core/agent/label-set.ts";
 import { formatRotatedSource, type Position } from "../../../core/agent/positions.ts";
@@ -36,7 +37,11 @@ export function buildDestinations(name: string, targets: readonly FileTarget[]):
     target;
   return targets.filter(isFirst).map(({ job, labels }) => ({
     job,
-    labels: LabelSet.from([...labels.labels, ["filename", name]]),
+    labels: LabelSet.from([
+      ...labels.labels,
+      ...(job.collector?.labelFile(name) ?? []),
+      ["filename", name],
+    ]),
   }));
 }
 
@@ -49,6 +54,8 @@ export class FileTailer implements Reader {
   /** Undefined until the file has content from which to detect its encoding. */
   #splitter: LineSplitter | undefined;
   #destinations: readonly Destination[] | undefined;
+  /** Set until the lines that the file already had are read. */
+  #timeBacklog: TimeLines | undefined;
   /** Whether a position has been recorded for this file at least once. */
   #isSaved = false;
   /** The number of lines that this tailer has processed. */
@@ -76,6 +83,7 @@ export class FileTailer implements Reader {
     this.file = file;
     this.targets = targets;
     this.#processor = processor;
+    this.#timeBacklog = targets[0]?.job.collector?.timeBacklog(name);
   }
 
   /**
@@ -140,6 +148,7 @@ export class FileTailer implements Reader {
     if (block !== undefined || !this.#isSaved) this.savePosition();
     this.hasMore = block?.hasMore === true;
     this.hasCaughtUp ||= !this.hasMore;
+    if (this.hasCaughtUp) this.#timeBacklog = undefined;
     return block;
   }
 
@@ -173,7 +182,8 @@ export class FileTailer implements Reader {
     const lines = this.#splitter!.split(block);
     const getOrigin = (row: number) => ({ reader: this, start: block.start + lines.offsets[row]! });
     this.#destinations ??= buildDestinations(this.name, this.targets);
-    const consumed = this.#processor.processLines(this.#destinations, lines, getOrigin);
+    const times = this.#timeBacklog?.(lines, block.start);
+    const consumed = this.#processor.processLines(this.#destinations, lines, getOrigin, times);
     this.lines += consumed;
     if (consumed === lines.count) return block;
     // A rate limit paused the job, so the remaining lines are read again later.

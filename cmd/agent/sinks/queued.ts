@@ -32,6 +32,8 @@ import type { Sink, SinkDeps } from "./sink.ts";
 
 /** The base interval for checking whether a save is due or sending has finished. */
 const POLL_MS = 50;
+/** An idle server should seldom wake up. */
+const COLLECTOR_POLL_MS = 1000;
 /** The sink is behind when even the fastest client has this many unsent queue records. */
 const BEHIND_RECORDS = 6;
 /** How long the position of a missing file is kept. */
@@ -86,7 +88,7 @@ export class QueuedSink implements Sink {
       (config, index) =>
         new Sender({
           config,
-          post: createPushClient(config),
+          post: deps.collector?.post ?? createPushClient(config),
           clock,
           random,
           logger,
@@ -197,7 +199,10 @@ export class QueuedSink implements Sink {
       hasWarned = isFull || (hasWarned && isHalfFull);
       meter.gauge("lokits_agent_queue_bytes", queue.size);
       meter.gauge("lokits_agent_deferred_bytes", this.#deferredBytes);
-      await clock.sleep(2 * POLL_MS, signal);
+      await clock.sleep(
+        this.#deps.collector && !isHalfFull ? COLLECTOR_POLL_MS : 2 * POLL_MS,
+        signal,
+      );
     }
   }
 

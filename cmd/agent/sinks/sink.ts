@@ -5,6 +5,7 @@
 import type { AgentConfig } from "../../../core/agent/config/config.ts";
 import type { Position } from "../../../core/agent/positions.ts";
 import type { Put } from "../../../core/agent/processor.ts";
+import type { Post } from "../../../core/agent/sender.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import { getPositionsLocation, loadPositions } from "../positions-file.ts";
@@ -27,6 +28,8 @@ export interface SinkDeps {
   readonly logger: Logger;
   readonly meter: Meter;
   readonly isOneShot?: boolean;
+  /** Replaces the HTTP client. */
+  readonly collector?: { readonly post: Post };
   /** Called for the lines that an earlier run left unsent. */
   readonly onProgress?: (lines: number, bytes: number) => void;
 }

@@ -69,8 +69,19 @@ export class DockerApi {
       get(this.#origin + path, options, resolve).on("error", reject),
     );
     if (response.statusCode === 200) return response;
-    const message = `Docker returned ${response.statusCode}: ${(await text(response)).slice(0, 500).trim()}`;
+    const message = `Docker returned ${response.statusCode}: ${readErrorText(await text(response))
+      .slice(0, 500)
+      .trim()}`;
     throw response.statusCode === 404 ? new DockerNotFoundError(message) : new Error(message);
+  }
+}
+
+/** The daemon sends an error as JSON, but a proxy may not. */
+function readErrorText(body: string): string {
+  try {
+    return String(JSON.parse(body).message ?? body);
+  } catch {
+    return body;
   }
 }
 

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { until } from "../../../adapters/runtime/bun/testing/until.ts";
 import { type Harness, withHarness } from "../testing/harness.ts";
+import { MockDocker } from "../testing/mock-docker.ts";
 
 /** 2026-01-01T00:00:00Z. */
 const BASE_UNIX_SECONDS = 1767225600;
@@ -148,4 +149,34 @@ test("a container's position is kept while it is filtered out, and removed when 
       },
       { source },
     );
+  }));
+
+test("a restart loses no line that shares a time, was overtaken, or had arrived in part", () =>
+  withHarness(async ({ folder, withAgent, expectLines, server }) => {
+    const docker = new MockDocker();
+    const source = `docker_sd_configs: [{host: "${await docker.listen(join(folder, "d.sock"))}"}]
+  relabel_configs: [{action: labelmap, regex: "__meta_docker_container_(name)"}]`;
+    const write = (name: string, text: string, ms: number, stream = "stdout") =>
+      docker.write(name, text, {
+        stream,
+        time: BigInt(1000 * BASE_UNIX_SECONDS + ms) * 1_000_000n,
+      });
+    const part = "x".repeat(16 << 10);
+    try {
+      for (const name of ["a", "b"]) docker.start(name);
+      write("a", "same\n", 5);
+      write("b", part, 0);
+      write("b", "between\n", 9000, "stderr");
+      await withAgent(() => expectLines("same", "between"), { source });
+      write("a", "same\n", 5);
+      write("a", "overtaken\n", 4, "stderr");
+      write("b", "rest\n", 0);
+      write("b", "no newline", 9001);
+      write("b", "next run\n", 9002);
+      const later = ["same", "overtaken", `${part}rest`, "no newline", "next run"];
+      await withAgent(() => expectLines("same", "between", ...later), { source });
+      assert.equal(new Set(server.lines.map(({ time }) => time)).size, 7);
+    } finally {
+      docker.close();
+    }
   }));

@@ -88,3 +88,17 @@ test("json sends all fields, and an invalid cursor is logged and discarded", { s
     );
   }),
 );
+
+test("equal entries of one microsecond get distinct times, even across a restart", { skip }, () =>
+  withHarness(async ({ folder, withAgent, expectLines, server }) => {
+    const source = `journal: {path: ${folder}, labels: {job: j}}`;
+    for (const line of ["a", "b"]) appendJournalEntry(folder, 0, "shop", line);
+    await withAgent(() => expectLines("a", "b"), { source });
+    appendJournalEntry(folder, 0, "shop", "a");
+    await withAgent(() => expectLines("a", "b", "a"), { source });
+    assert.deepEqual(
+      server.lines.map(({ time }) => time - 1000n * BigInt(START_US)),
+      [0n, 1n, 2n],
+    );
+  }),
+);

@@ -2,7 +2,7 @@
  * The agent's `journal` source, which reads the systemd journal. It runs `journalctl`, because the
  * journal files have no stable format.
  */
-import { spawn } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { asString } from "../../../core/agent/config/values.ts";
 import { Entry } from "../../../core/agent/entry.ts";
@@ -29,12 +29,15 @@ export class JournalSource implements Source {
   readonly #positionKey: string;
   readonly #filters: readonly string[];
   readonly #sinceSeconds: number;
-  /** `offset` is a journal cursor, and `mark` says whether the entry there has been read. */
+  /** `offset` is a journal cursor, and `mark` says whether the entry there has been read. A
+   * number after a space is how many earlier entries had the same time. */
   #position: Position | undefined;
   #followFlags: readonly string[];
   /** Numbers the entries. The number stands in for a byte offset, to order them. */
   #entryCount = 0;
   #lastError = "";
+  /** The time of the last entry, and how many earlier ones had it too. */
+  #previous = { time: -1n, ties: 0n };
 
   /** Throws if the settings are invalid. */
   constructor(deps: JobSourceDeps) {
@@ -77,13 +80,32 @@ export class JournalSource implements Source {
    * without it.
    */
   async #follow(signal: AbortSignal): Promise<void> {
+    if (this.#deps.job.collector) await this.#checkAccess(signal);
     await this.#read([], signal);
     if (!this.#deps.isOneShot && !signal.aborted) await this.#read(this.#followFlags, signal);
+  }
+
+  /**
+   * Throws if the journal is missing or only partly readable. journalctl succeeds then, and says so
+   * only when its output is meant for people.
+   */
+  async #checkAccess(signal: AbortSignal): Promise<void> {
+    const notices = await new Promise<string>((resolve) =>
+      execFile(
+        "journalctl",
+        ["--lines=0", ...this.#filters],
+        { signal },
+        (_error, _stdout, stderr) => resolve(stderr),
+      ),
+    );
+    const problem = /You are currently not seeing messages.*|No journal files.*/.exec(notices);
+    if (problem !== null) throw new Error(problem[0]);
   }
 
   async #read(modeFlags: readonly string[], signal: AbortSignal): Promise<void> {
     const { processor, job } = this.#deps;
     const resumePosition = this.#position;
+    const [resumeMark, resumeTies = 0] = resumePosition?.mark.split(" ") ?? [];
     // Use --cursor and skip its entry below. --after-cursor always skips the first entry, even when
     // that is not the one the cursor points to.
     const startFlag = resumePosition?.offset
@@ -104,9 +126,13 @@ export class JournalSource implements Source {
     const entries = new JournalExport();
     // A child without a process ID failed to start, so there is nothing to read.
     for await (const chunk of child.pid === undefined ? [] : child.stdout) {
-      for (const entry of entries.add(chunk as Uint8Array))
-        if (entry.get("__CURSOR") !== resumePosition?.offset || resumePosition?.mark === UNREAD)
-          this.#processEntry(entry);
+      for (const entry of entries.add(chunk as Uint8Array)) {
+        const time = 1000n * BigInt(entry.get("__REALTIME_TIMESTAMP") ?? 0);
+        const isResumed = entry.get("__CURSOR") === resumePosition?.offset;
+        const ties = time === this.#previous.time ? this.#previous.ties + 1n : 0n;
+        this.#previous = { time, ties: isResumed ? BigInt(resumeTies) : ties };
+        if (!isResumed || resumeMark === UNREAD) this.#processEntry(entry);
+      }
       await processor.waitForCapacity(job, signal);
     }
     const code = await exit;
@@ -122,7 +148,9 @@ export class JournalSource implements Source {
     const { processor, job, scrape, meter } = this.#deps;
     const { settings, labels: staticLabels } = scrape.journal!;
     const offset = fields.get("__CURSOR") ?? "";
-    this.#position = { offset, mark: "read" };
+    const { time, ties } = this.#previous;
+    const toPosition = (mark: string) => ({ offset, mark: ties > 0n ? `${mark} ${ties}` : mark });
+    this.#position = toPosition("read");
     processor.recordPosition(this.#positionKey, this.#position);
     const line = settings["json"] === true ? journalJson(fields) : fields.get("MESSAGE");
     const labels = relabelEntry(
@@ -134,9 +162,12 @@ export class JournalSource implements Source {
       meter.count("promtail_journal_target_parsing_errors_total", 1, { error });
       return;
     }
-    const time = 1000n * BigInt(fields.get("__REALTIME_TIMESTAMP") ?? 0);
-    const reader = { source: this.#positionKey, positionAt: () => ({ offset, mark: UNREAD }) };
+    const reader = { source: this.#positionKey, positionAt: () => toPosition(UNREAD) };
     meter.count("promtail_journal_target_lines_total", 1);
-    processor.process(job, new Entry(labels, time, line, { reader, start: this.#entryCount++ }));
+    // A server would deduplicate equal lines that share a time.
+    processor.process(
+      job,
+      new Entry(labels, time + ties, line, { reader, start: this.#entryCount++ }),
+    );
   }
 }

@@ -53,6 +53,10 @@ export async function openSources(
       });
     }
   }
+  const needsNoFiles =
+    jobs.length > 0 &&
+    jobs.every(({ job, scrape }) => job.collector && scrape.statics.length === 0);
+  if (needsNoFiles) return { sources, discoveries: [] };
   sources.push(
     new FileSource(new TargetTable(scrapeJobs, { host, meter: deps.meter }), settings, deps),
   );

@@ -38,7 +38,7 @@ export async function describeCommand(
     summary,
     details: rest.join("\n").trim(),
     options: [
-      ...(name === "serve" ? SERVE_OPTIONS : []),
+      ...(name === "serve" ? [COLLECT_OPTION, ...SERVE_OPTIONS] : []),
       ...entries.filter(([, { type }]) => type !== "positional").map(describeOption),
       HELP,
     ],
@@ -80,6 +80,15 @@ const SERVE_OPTIONS = Object.entries(PROCESS_FLAGS)
     const valueHint = VALUE_HINTS[name] ?? "";
     return describeOption([name, { type, description, valueHint }]);
   });
+
+const COLLECT_OPTION = describeOption([
+  "collect",
+  {
+    type: "string",
+    valueHint: "SOURCE",
+    description: "collect this host's logs: docker, journal or a quoted glob; repeatable",
+  },
+]);
 
 function describeOption([name, def]: [string, ArgsDef[string]]): OptionDescription {
   const aliases = "alias" in def ? [def.alias ?? []].flat() : [];

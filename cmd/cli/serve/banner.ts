@@ -1,6 +1,7 @@
 /** The banner that `lokits serve` prints when it starts with the default setup. */
 import { existsSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
+import { readCollectSources } from "../../../core/config/collect-sources.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { acceptsJwt, hasAuthentication } from "../../../core/config/validate-auth.ts";
 import type { AppSettings } from "../../server/config.ts";
@@ -29,6 +30,16 @@ ${webUiLine}
     ${commandName()} labels --since 24h${address}${access.lokits}
   Compare your dashboards and alerts (set GRAFANA_TOKEN first):
     ${commandName()} compare --reference LOKI_URL --grafana GRAFANA_URL${address}${access.lokits}
+`);
+    return;
+  }
+  const sources = readCollectSources(loaded.config).map((source) => source.name);
+  if (sources.length > 0) {
+    console.error(`lokits listens on ${url} and keeps its data in ${dataDir}${storeLine}
+It collects ${sources.join(", ")}
+${webUiLine}
+  Show the latest lines${hint}:
+    ${commandName()} query '{job=~".+"}'${address}${access.lokits}
 `);
     return;
   }

@@ -11,7 +11,7 @@ import { stderrLogger } from "../../platform/logger.ts";
 import { onStop } from "../../platform/stop-signals.ts";
 import { type App, startApp } from "../../server/app.ts";
 import { startGateway } from "../../server/cluster/gateway.ts";
-import { loadSettings, type VerifyOnlySettings } from "../../server/config.ts";
+import { type AppSettings, loadSettings, type VerifyOnlySettings } from "../../server/config.ts";
 import { findStartProblems } from "../../server/verify-config.ts";
 import { print } from "../../terminal/output.ts";
 import { printBanner } from "./banner.ts";
@@ -25,6 +25,7 @@ A configuration file without schema_config extends the default server. Loki's fi
 unchanged; -help lists the flag of every setting.
 
 Examples:
+  lokits serve --collect docker --collect '/var/log/nginx/*.log'
   lokits serve --data-dir /srv/logs --listen 0.0.0.0:3100 --retention 30d
   lokits serve --store 's3://logs?region=eu-west-1'
   lokits serve -config.file=/etc/loki/config.yaml -config.expand-env
@@ -55,7 +56,7 @@ export async function serve(
   if (targetError !== undefined) return reportFailure(new Error(targetError), settings.logFormat);
   const started = performance.now();
   const isGateway = settings.target.includes("gateway");
-  const start = isGateway ? startGateway : startApp;
+  const start = isGateway ? startGateway : startServer;
   const app = await start(settings).catch((error) => reportFailure(error, settings.logFormat));
   if (typeof app === "number") return app;
   // Install the handlers before announcing the start, since a supervisor may signal immediately.
@@ -88,6 +89,13 @@ export async function serve(
   }
   app.logger.log("info", "lokits stopped");
   return exitSoon(0);
+}
+
+/** Loads the agent's code only for a server that collects. */
+async function startServer(settings: AppSettings): Promise<App> {
+  if (settings.loaded.config.list("collect.sources").length === 0) return await startApp(settings);
+  const { startCollector } = await import("../../agent/collect/collector.ts");
+  return await startApp(settings, startCollector);
 }
 
 /** Forces an exit shortly, so that hung connections cannot keep the process alive. */

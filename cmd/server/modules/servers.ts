@@ -49,6 +49,7 @@ interface HttpModuleDeps {
   readonly tracing: InstanceModule<ServerDeps["tracer"]>;
   readonly admin: () => Admin;
   readonly requestStop: () => void;
+  readonly extraRoutes: ServerDeps["routes"];
 }
 
 export function tracingModule({ settings }: ModuleContext): HttpModuleDeps["tracing"] {
@@ -68,7 +69,7 @@ export function tracingModule({ settings }: ModuleContext): HttpModuleDeps["trac
 export function httpModule(
   context: ModuleContext,
   { ingester, querier, frontend, rules }: ServedRoles,
-  { tracing, admin, requestStop }: HttpModuleDeps,
+  { tracing, admin, requestStop, extraRoutes }: HttpModuleDeps,
 ): InstanceModule<Server> {
   const { settings, hasRole, cluster, deletes, patterns } = context;
   const { logger, meter: metrics } = context.telemetry;
@@ -87,7 +88,8 @@ export function httpModule(
     open: (signal) => {
       watchMemory(context.shared.memory, signal);
       expireIdleEntries(getMemoryCache(context.settings.loaded.config), signal);
-      const { rings, routes } = cluster.instance;
+      const { rings } = cluster.instance;
+      const routes = [...cluster.instance.routes, ...extraRoutes];
       const localQuerier = hasRole("querier") ? querier.instance : undefined;
       const localFrontend = hasRole("query-frontend") ? frontend.instance : undefined;
       const serverDeps: ServerDeps = {

@@ -110,8 +110,9 @@ uiTest(
       try {
         await user.visit(server.url);
         await user.waitForText(`${server.url}/loki/api/v1/push`, ".snippet");
+        await user.waitForText("lokits serve --collect docker", ".snippet");
         await checkAccessibility(page, "first-use");
-        const command = await page.locator(".snippet pre").innerText();
+        const command = await page.locator(".snippet pre", { hasText: "curl" }).innerText();
         await user.activate("Send a test line");
         await user.waitForText("it works", ".line");
         // The curl command that the page shows must work too.

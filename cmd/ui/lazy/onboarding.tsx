@@ -12,17 +12,19 @@ import { formatRfc3339 } from "../text/format-time.ts";
 import { Button, SegmentedControl } from "../view/controls.tsx";
 import { useAsync } from "../view/use-async.ts";
 import { Snippet } from "./components.tsx";
+import { Sources } from "./sources.tsx";
 
 const POLL_INTERVAL_MS = 2000;
 
 export function FirstUse() {
   const searchesOlder = useSignal(false);
+  const refreshCount = useSignal(0);
   useEffect(() => {
     const controller = new AbortController();
-    const timer = setInterval(
-      () => pollForLines(controller.signal).catch(() => {}),
-      POLL_INTERVAL_MS,
-    );
+    const timer = setInterval(() => {
+      if (!document.hidden) refreshCount.value++;
+      pollForLines(controller.signal).catch(() => {});
+    }, POLL_INTERVAL_MS);
     return () => {
       clearInterval(timer);
       controller.abort();
@@ -42,6 +44,8 @@ export function FirstUse() {
           Find older lines
         </Button>
       )}
+      <h3>Collect this host's logs</h3>
+      <Sources refreshCount={refreshCount.value} />
       <h3>Send your logs</h3>
       <ShipperSnippets />
     </>

@@ -11,6 +11,7 @@ import { Button, ErrorMessage, Switch } from "../view/controls.tsx";
 import { useAsync } from "../view/use-async.ts";
 import { AsyncContent, Card, reportOutcome, Stats, Table } from "./components.tsx";
 import { ShipperSnippets, TestLineButton } from "./onboarding.tsx";
+import { Sources } from "./sources.tsx";
 
 const REFRESH_MS = 3000;
 
@@ -71,6 +72,9 @@ export function ServerScreen() {
             />
           )}
         </AsyncContent>
+      </Card>
+      <Card title="Sources">
+        <Sources refreshCount={refreshCount.value} />
       </Card>
       <Card title="Rejected lines" actions={<TestLineButton />}>
         {metrics.value && <RejectionTable metrics={metrics.value} />}

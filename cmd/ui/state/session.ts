@@ -30,6 +30,8 @@ export interface Session {
   };
   /** The optional features, each with the setting that enables it. */
   readonly parts: readonly { name: string; on: boolean; setting: string }[];
+  /** Whether the server was started with `--collect`. */
+  readonly collects?: boolean;
   readonly queries: readonly { name: string; query: string }[];
   /** URL templates for the values of fields. */
   readonly links?: readonly { name: string; field: string; url: string }[];

@@ -31,6 +31,8 @@ const MAX_FRAME_TYPE = 3;
 const SIZE_OFFSET = 4;
 const HEADER_BYTES = 8;
 const PART_BYTES = 16 << 10;
+/** No engine splits a line this early. */
+const MIN_PART_BYTES = 1 << 10;
 const MAX_TIMESTAMP_BYTES = 36;
 /** Longer lines are split. */
 const MAX_LINE_BYTES = 4 << 20;
@@ -62,6 +64,11 @@ export class DockerLogs {
       if (part === undefined) return;
       yield* this.#appendPart(stream, part);
     }
+  }
+
+  /** The timestamp of the line of which only a part has arrived, if any. */
+  get unfinishedNs(): bigint | undefined {
+    return this.#partials.values().next().value?.time;
   }
 
   /** Yields any final output that lacks a newline. */
@@ -100,6 +107,12 @@ export class DockerLogs {
     const time = space < 0 ? undefined : parseRfc3339(rawText(part.subarray(0, space)));
     const bytes = time === undefined ? part : part.subarray(space + 1);
     const isLast = bytes.at(-1) === NEWLINE;
+    const earlier = this.#partials.get(stream);
+    // A short part of another time is the final output of the container's previous run.
+    if (earlier !== undefined && earlier.time !== time && earlier.text.size < MIN_PART_BYTES) {
+      this.#partials.delete(stream);
+      yield createLine(stream, earlier.time, earlier.text.view());
+    }
     if (isLast && !this.#partials.has(stream)) return yield createLine(stream, time, bytes);
     const partial = this.#partials.get(stream) ?? { time, text: new ByteWriter() };
     partial.text.raw(bytes);

@@ -7,6 +7,7 @@ import { ignoreAll, ignored, type KeyDefinition, setting, under } from "../key-d
 import { AUTH } from "./auth.ts";
 import { CHUNK_STORE } from "./chunk-store.ts";
 import { CLUSTER_AUTH } from "./cluster-auth.ts";
+import { COLLECT } from "./collect.ts";
 import { COMMON } from "./common.ts";
 import { COMPACTOR } from "./compactor.ts";
 import { DISTRIBUTOR } from "./distributor.ts";
@@ -160,6 +161,7 @@ export const ROOT: readonly KeyDefinition[] = [
   ...under("frontend", FRONTEND),
   ...under("gateway", GATEWAY),
   ...under("page", PAGE),
+  ...under("collect", COLLECT),
   ...under("query_range", QUERY_RANGE),
   ...under("ruler", RULER),
   setting("ruler_storage", "free", {

@@ -54,6 +54,7 @@ const ROUTE_CASES: readonly RouteCase[] = [
   expectStatus(`${V1}/top_values?field=app&${SELECTOR}`, "GET POST", "many", 200),
   expectStatus(`${V1}/histogram?${SELECTOR}`, "GET POST", "many", 200),
   expectStatus(`${V1}/session`, "GET", "none", 200),
+  expectStatus("/lokits/api/v1/sources", "GET", "one", 200),
   expectStatus("/lokits/api/v1/tenants", "GET", "one", 200),
   expectStatus("/lokits/api/v1/queries", "GET", "many", 200),
   expectStatus("/lokits/api/v1/queries/:id", "DELETE", "many", 404),

@@ -79,6 +79,7 @@ export function sessionRoutes(
       ...(selectors.length > 0 && { selectors: [...new Set(selectors.map(printMatchers))] }),
       ...(ruleNamespaces.length > 0 && { rule_namespaces: ruleNamespaces }),
       parts: listFeatures(tenants),
+      ...(registeredPaths.has("/lokits/api/v1/sources") && { collects: true }),
       queries: ui?.queries ?? [],
       links: ui?.links ?? [],
       ...(ui?.grafanaUrl && { grafana_url: ui.grafanaUrl }),

@@ -1,0 +1,278 @@
+/** Tests `serve --collect` as a process, on a mock of Docker, real journal files and log files. */
+import assert from "node:assert/strict";
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import {
+  appendFileSync,
+  chmodSync,
+  closeSync,
+  fstatSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  writeFileSync,
+} from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { until } from "../../../adapters/runtime/bun/testing/until.ts";
+import type { CollectorStatus } from "../../../core/model/collector-status.ts";
+import { Random } from "../../../core/sim/random.ts";
+import { rounds } from "../../../fixtures/rounds.ts";
+import { RECORDED_TRACES } from "../../../fixtures/traces/traces.ts";
+import { inFolder, program } from "../../testing/process.ts";
+import { skipWithout } from "../testing/harness.ts";
+import { MockDocker } from "../testing/mock-docker.ts";
+
+const JOURNAL_REMOTE = "/lib/systemd/systemd-journal-remote";
+const skip = skipWithout(JOURNAL_REMOTE) || skipWithout("journalctl");
+const DAY_MS = 86_400_000;
+const OWN_INVOCATION = "cd".repeat(16);
+const ALL_SOURCES = [
+  "--collect=docker",
+  "--collect=journal:./journal",
+  "--collect=logs/*.{log,txt}",
+];
+
+/** A folder with a Docker socket, a journal, log files and a server whose own log is among them. */
+class Host {
+  readonly docker = new MockDocker();
+  readonly folder: string;
+  url = "";
+  stop: (signal?: NodeJS.Signals) => Promise<unknown> = async () => {};
+  #journalEntries = 0;
+
+  constructor(folder: string) {
+    this.folder = folder;
+    for (const name of ["logs", "journal"]) mkdirSync(join(folder, name));
+  }
+
+  readLog(): string {
+    return readFileSync(join(this.folder, "logs/lokits.log"), "utf8");
+  }
+
+  async start(args: readonly string[], prefix: readonly string[] = []): Promise<void> {
+    const log = openSync(join(this.folder, "logs/lokits.log"), "w");
+    const { dev, ino } = fstatSync(log);
+    const [command, ...rest] = [...prefix, ...program(), "serve", "--listen=0", ...args];
+    const env = {
+      ...process.env,
+      DOCKER_HOST: `unix://${this.folder}/docker.sock`,
+      JOURNAL_STREAM: `${dev}:${ino}`,
+      INVOCATION_ID: OWN_INVOCATION,
+    };
+    const child = spawn(command!, rest, { cwd: this.folder, env, stdio: ["ignore", log, log] });
+    closeSync(log);
+    const exited = once(child, "exit");
+    this.stop = async (signal = "SIGTERM") => {
+      child.kill(signal);
+      return (await exited)[0];
+    };
+    await until("the server has started", () => {
+      assert.equal(child.exitCode, null, this.readLog());
+      this.url = /"lokits started" url="?([^\s"]+)/.exec(this.readLog())?.[1] ?? "";
+      return this.url !== "";
+    });
+  }
+
+  writeJournal(
+    lines: readonly string[],
+    fields: string,
+    { ms = Date.now(), file = "a" } = {},
+  ): void {
+    const entries = lines.map(
+      (line) =>
+        `__REALTIME_TIMESTAMP=${ms}000\n__MONOTONIC_TIMESTAMP=${++this.#journalEntries}\n_BOOT_ID=${"ab".repeat(16)}\n${fields.replaceAll(" ", "\n")}\nMESSAGE=${line}\n\n`,
+    );
+    const input = join(this.folder, "export");
+    writeFileSync(input, entries.join(""));
+    const output = `--output=${this.folder}/journal/${file}.journal`;
+    execFileSync(JOURNAL_REMOTE, [output, input], { stdio: "pipe" });
+  }
+
+  async get<T>(path: string, tenant = "shop"): Promise<T> {
+    const response = await fetch(this.url + path, { headers: { "X-Scope-OrgID": tenant } });
+    assert.equal(response.status, 200);
+    return (await response.json()) as T;
+  }
+
+  getStatus(tenant?: string): Promise<CollectorStatus> {
+    return this.get("/lokits/api/v1/sources", tenant);
+  }
+
+  async query(selector = '{job=~".+"}') {
+    type Stream = { stream: Record<string, string>; values: [string, string][] };
+    const query = new URLSearchParams({ query: selector, since: "30d", limit: "5000" });
+    const { data } = await this.get<{ data: { result: Stream[] } }>(
+      `/loki/api/v1/query_range?${query}`,
+    );
+    return data.result.flatMap(({ stream: labels, values }) =>
+      values.map(([time, line]) => ({ labels, line, ms: Number(time.slice(0, -6)) })),
+    );
+  }
+
+  async expectLines(expected: readonly string[], selector?: string): Promise<void> {
+    const read = async () => (await this.query(selector)).map(({ line }) => line).sort();
+    await until("all lines are stored", async () => {
+      await sleep(200);
+      return (await read()).length >= expected.length;
+    });
+    assert.deepEqual(await read(), expected.toSorted());
+  }
+}
+
+function withHost(use: (host: Host) => Promise<void>): Promise<void> {
+  return inFolder(async (folder) => {
+    const host = new Host(folder);
+    await host.docker.listen(join(folder, "docker.sock"));
+    try {
+      await use(host);
+    } finally {
+      await host.stop("SIGKILL");
+      host.docker.close();
+    }
+  });
+}
+
+test("existing logs are imported within the retention, with their names and times", { skip }, () =>
+  withHost(async (host) => {
+    const { docker } = host;
+    const labels = { "com.docker.compose.project": "shop", "com.docker.compose.service": "web" };
+    docker.start("shop-web-1", { labels });
+    docker.start("private", { labels: { "lokits.collect": "false" } });
+    docker.write("private", "not wanted\n");
+    const keptMs = Date.now() - 2 * DAY_MS;
+    for (const ms of [keptMs - 8 * DAY_MS, keptMs]) {
+      docker.write("shop-web-1", "served\n", { time: BigInt(ms) * 1_000_000n });
+      host.writeJournal(["refused"], "_SYSTEMD_UNIT=sshd@7-10.0.0.1:22.service PRIORITY=3", { ms });
+      appendFileSync(
+        join(host.folder, "logs/cart.log"),
+        `${new Date(ms).toISOString()} twice\n`.repeat(2),
+      );
+    }
+    docker.stop("shop-web-1");
+    host.writeJournal(["own output"], `_SYSTEMD_INVOCATION_ID=${OWN_INVOCATION}`);
+    await host.start([...ALL_SOURCES, "--collect=./logs", "--retention=7d"]);
+    const fileLine = `${new Date(keptMs).toISOString()} twice`;
+    await until("the imports end", () => host.readLog().split("imported existing").length === 4);
+    await host.expectLines(["served", "refused", fileLine, fileLine]);
+    assert.deepEqual(new Set((await host.query()).map(({ ms }) => ms)), new Set([keptMs]));
+    await host.expectLines(
+      ["served"],
+      '{job="docker", container="shop-web-1", compose_project="shop", compose_service="web", service_name="web", stream="stdout"}',
+    );
+    await host.expectLines(
+      ["refused"],
+      '{unit="sshd@.service", service_name="sshd", level="error"}',
+    );
+    await host.expectLines([fileLine, fileLine], '{job="files", service_name="cart"}');
+    const { sources } = await host.getStatus();
+    assert.deepEqual(
+      sources.map(({ state, lines, target_count }) => `${state} ${lines} ${target_count}`),
+      ["collecting 1 1", "collecting 1 0", "collecting 2 1"],
+    );
+    assert.equal(await host.stop(), 0);
+    assert.doesNotMatch(host.readLog(), /level=(warn|error)/);
+  }),
+);
+
+test("every event is stored once through kills, restarts, rotations and removals", { skip }, () =>
+  withHost(async (host) => {
+    const { docker } = host;
+    const random = new Random(1);
+    const file = join(host.folder, "logs/cart.log");
+    const ledger: string[] = [];
+    let eventCount = 0;
+    const nextLines = () => {
+      const { lines } = RECORDED_TRACES[eventCount++ % RECORDED_TRACES.length]!;
+      const last = `served ${eventCount} ${"é".repeat(eventCount % 7 === 0 ? 20_000 : 1)}`;
+      ledger.push("repeated", "repeated", lines.join("\n").replace(/^\n|\n$/g, ""), last);
+      return ["repeated", "repeated", ...lines, last];
+    };
+    const nextText = () => `${nextLines().join("\n")}\n`;
+    const writeEverywhere = (round: number) => {
+      const streams = { stdout: nextLines(), stderr: nextLines() };
+      const time = BigInt(Date.now()) * 1_000_000n;
+      while (streams.stdout.length + streams.stderr.length > 0)
+        for (const [stream, lines] of Object.entries(streams))
+          if (lines.length > 0) docker.write("web", `${lines.shift()}\n`, { stream, time });
+      docker.write("terminal", nextText());
+      host.writeJournal(nextLines(), "_SYSTEMD_UNIT=shop.service", { file: `part${round >> 1}` });
+      appendFileSync(file, nextText());
+    };
+    docker.start("web");
+    docker.start("terminal", { hasTty: true });
+    writeEverywhere(0);
+    await host.start(ALL_SOURCES);
+    await host.expectLines(ledger);
+    for (let round = 0; round < rounds(6); round++) {
+      for (let step = random.int(1, 6); step > 0; step--) {
+        writeEverywhere(round);
+        await sleep(random.int(10, 900));
+      }
+      if (round % 2 === 0) docker.stop("web");
+      else docker.breakConnections();
+      if (round % 4 === 1) await fetch(`${host.url}/flush`, { method: "POST" });
+      await host.stop(round % 3 === 2 ? "SIGTERM" : "SIGKILL");
+      docker.start("web");
+      if (round % 3 === 0) renameSync(file, `${file}.${round + 1}`);
+      writeEverywhere(round);
+      await host.start(ALL_SOURCES);
+    }
+    docker.start("job");
+    docker.write("job", nextText());
+    await host.expectLines(ledger);
+    docker.write("job", "last words");
+    ledger.push("last words");
+    docker.remove("job");
+    await until("it is gone", async () => (await host.getStatus()).sources[0]!.target_count === 2);
+    await host.expectLines(ledger);
+    const count = encodeURIComponent('sum(count_over_time({job=~".+"}[30d]))');
+    const counted = JSON.stringify(await host.get(`/loki/api/v1/query?query=${count}`));
+    assert.equal(/"value":\[[\d.]+,"(\d+)"/.exec(counted)?.[1], String(ledger.length));
+  }),
+);
+
+test(
+  "a missing permission names the remedy, and collecting starts once it is given",
+  { skip },
+  () =>
+    withHost(async (host) => {
+      host.docker.start("web");
+      host.docker.write("web", "container\n");
+      host.writeJournal(["unit"], "PRIORITY=6");
+      writeFileSync(join(host.folder, "logs/cart.log"), "file\n");
+      const setMode = (mode: number) => {
+        for (const name of ["docker.sock", "journal/a.journal", "logs/cart.log"])
+          chmodSync(join(host.folder, name), mode);
+      };
+      setMode(0);
+      const obeyModes = ["setpriv", "--bounding-set=-dac_override,-dac_read_search"];
+      await host.start(ALL_SOURCES, process.getuid?.() === 0 ? obeyModes : []);
+      const areAll = async (isFailing: boolean) =>
+        (await host.getStatus()).sources.every(({ state }) => (state === "failing") === isFailing);
+      await until("all sources fail", () => areAll(true));
+      const { sources } = await host.getStatus();
+      for (const [index, group] of ["docker", "systemd-journal", "adm"].entries()) {
+        assert.match(sources[index]!.last_error!.message, new RegExp(`usermod -aG ${group} `));
+        assert.ok(host.readLog().includes(`usermod -aG ${group} `));
+      }
+      setMode(0o600);
+      await host.expectLines(["container", "unit", "file"]);
+      assert.ok(await areAll(false));
+    }),
+);
+
+test("lines and status belong to the collector's tenant, and rejected lines are reported", () =>
+  withHost(async (host) => {
+    host.docker.start("web");
+    host.docker.write("web", `kept\n${"x".repeat(2000)}\n`);
+    const tenant = ["-auth.enabled", "--collect.tenant=shop", "-distributor.max-line-size=1KB"];
+    await host.start(["--collect=docker", "--collect=./absent.log", ...tenant]);
+    await host.expectLines(["kept"]);
+    await until("the error is known", async () => "last_error" in (await host.getStatus()));
+    assert.match((await host.getStatus()).last_error!.message, /Max entry size/i);
+    assert.deepEqual(await host.getStatus("bank"), { sources: [] });
+    assert.match(host.readLog(), /no file matches yet.*absent\.log/);
+  }));
