@@ -14,6 +14,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text as readText } from "node:stream/consumers";
 import { test } from "node:test";
+import { MockDocker } from "../../../cmd/agent/testing/mock-docker.ts";
 import { skipIfMissing } from "../../../cmd/testing/external-programs.ts";
 import { inFolder, program } from "../../../cmd/testing/process.ts";
 import { TOOLS_DIR } from "../../integration/emulator.ts";
@@ -92,9 +93,35 @@ function runWalkthrough(...steps: string[]): Promise<void> {
 const waitForLine = (selector: string, line: string) =>
   `until curl -sG $LOKI_ADDR/loki/api/v1/query_range --data-urlencode 'query=${selector}' | grep '"${line}"'; do sleep 0.3; done`;
 
-test("the getting started, backup, agent and sizing walkthroughs run as written", () =>
+const ERROR_RULE = JSON.stringify({
+  name: "errors",
+  interval: "1s",
+  rules: [
+    { alert: "Errors", expr: 'count_over_time({job="docker"} | detected_level="error" [5m])' },
+  ],
+});
+
+test("getting started leads from a container's exception to a message in chat", () =>
+  inFolder(async (folder) => {
+    const docker = new MockDocker();
+    docker.start("shop");
+    docker.write("shop", "TypeError: no total\n    at place (shop.js:1:2)\n");
+    await runWalkthrough(
+      `export DOCKER_HOST=${await docker.listen(join(folder, "docker.sock"))}`,
+      scriptForPage("getting-started")
+        .replace(/(?<=webhook_url: ).*/, "http://127.0.0.1:9093")
+        .replace("lokits hash-password", "echo long-secret | $&"),
+      "curl -s -o /dev/null -w '%{http_code}' $LOKI_ADDR/loki/api/v1/labels | grep 401",
+      'api() { curl -fsS -u admin:long-secret "$LOKI_ADDR/loki/api/v1/$@"; }',
+      `api retention | grep '"period_seconds":2592000,.*"retention_size":1.*"waiting":\\[]'`,
+      `api rules/host -H 'Content-Type: application/yaml' -d '${ERROR_RULE}'`,
+      "until grep 'TypeError: no total' alerts.json; do sleep 1; done",
+    ).finally(() => docker.close());
+  }));
+
+test("the tour, backup, agent and sizing walkthroughs run as written", () =>
   runWalkthrough(
-    scriptForPage("getting-started"),
+    scriptForPage("tour"),
     scriptForPage("backup"),
     `lokits query '{app="hello"}' --store copy -o raw | grep -x 'it works'`,
     "mkdir -p /var/log/shop",
