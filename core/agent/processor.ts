@@ -183,7 +183,8 @@ export class EntryProcessor {
     const { clock } = this.#options;
     if (this.isFull) await this.flush();
     const waitMs = this.pausedUntilMs(job) - clock.ticksMs();
-    if (waitMs > 0) await clock.sleep(waitMs, signal);
+    // A backlog arrives without pauses, and must leave time for the server and the other sources.
+    if (waitMs > 0 || job.collector !== undefined) await clock.sleep(waitMs, signal);
   }
 
   /** Runs the timeouts of buffering stages, and flushes if a batch is due. */

@@ -72,7 +72,8 @@ export async function startCollector(
   for (const { name, detail } of getSources().flatMap(({ targets }) => targets))
     if (detail === "no file matches") logger.log("warn", "no file matches yet", { source: name });
   const progress = setInterval(() => {
-    for (const monitor of monitors) monitor.reportProgress(logger, agent.isBehind);
+    const isBusy = agent.isBehind || monitors.some(({ hasProgressed }) => hasProgressed);
+    for (const monitor of monitors) monitor.reportProgress(logger, isBusy);
   }, PROGRESS_MS);
   return {
     getStatus: () => ({

@@ -5,7 +5,7 @@ import { basename, dirname, join, resolve } from "node:path";
 import type { CollectSource } from "../../../core/config/collect-sources.ts";
 import { CONTAINER_HOST_NAME, findOwnContainer, findOwnInvocation } from "./own-output.ts";
 
-export interface CollectJob extends CollectSource {
+export interface CollectJob extends Pick<CollectSource, "kind" | "name"> {
   /** The job's name is part of the key of a journal's saved position. */
   readonly scrape: { readonly job_name: string; readonly [key: string]: unknown };
 }
@@ -44,7 +44,7 @@ function planDocker(source: CollectSource): CollectJob {
   ];
   const docker_sd_configs = [{ host, refresh_interval: "5s" }];
   const scrape = { job_name: `docker:${host}`, docker_sd_configs, relabel_configs: rules };
-  return { ...source, location: host, scrape };
+  return { ...source, scrape };
 }
 
 function planJournal(source: CollectSource, maxAgeMs: number, hasDocker: boolean): CollectJob {
@@ -91,7 +91,7 @@ function planFiles(globs: readonly CollectSource[]): CollectJob {
     return { labels: { ...commonLabels("files"), __path__ } };
   });
   const name = globs.map(({ name }) => name).join(", ");
-  return { kind: "files", name, location: "", scrape: { job_name: "files", static_configs } };
+  return { kind: "files", name, scrape: { job_name: "files", static_configs } };
 }
 
 /** `shop-2026-01-02.log` belongs to `shop`, and `nginx/access.log` to `nginx`. */

@@ -34,16 +34,20 @@ export class SourceMonitor {
     this.#import.reachedNs = timeNs;
   }
 
-  /** An import has ended when no old line came since the last call, and none waits in the queue. */
-  reportProgress(logger: Logger, hasQueuedLines: boolean): void {
+  /** Whether an old line came since the last report. */
+  get hasProgressed(): boolean {
+    return this.#import !== undefined && this.#import.lines > this.#import.reportedLines;
+  }
+
+  /** While the collector is busy, a source without progress may only be waiting for its turn. */
+  reportProgress(logger: Logger, isBusy: boolean): void {
     if (this.#import === undefined) return;
     const { lines, reportedLines, reachedNs } = this.#import;
     const fields = { source: this.job.name, lines };
     this.#import.reportedLines = lines;
-    if (lines > reportedLines || hasQueuedLines) {
+    if (lines > reportedLines)
       logger.log("info", "importing existing logs", { ...fields, reached: formatTime(reachedNs) });
-      return;
-    }
+    if (isBusy) return;
     logger.log("info", "imported existing logs", fields);
     this.#import = undefined;
   }
@@ -69,14 +73,14 @@ export class SourceMonitor {
   }
 
   #describe({ labels, details, isReady }: TargetStatus): CollectedTarget[] {
-    const { kind, location } = this.job;
+    const { kind } = this.job;
     if (kind === "files")
       return details.map(([name, detail]) => ({
         name,
         detail: addRemedy(kind, detail),
         failing: !/^(?:at byte|read under) /.test(detail),
       }));
-    const name = new Map(labels).get("container") ?? (location || kind);
+    const name = new Map(labels).get("container") ?? kind;
     const error = new Map(details).get("error");
     if (error !== undefined) return [{ name, detail: addRemedy(kind, error), failing: true }];
     if (kind === "journal") return [];

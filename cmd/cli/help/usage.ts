@@ -63,7 +63,8 @@ export function groupOptions(
 ): [title: string, options: OptionDescription[]][] {
   const listed = options.filter(({ name }) => name !== "help");
   if (listed.length === 0) return [];
-  if (listed.length < GROUPING_THRESHOLD) return [["Options", listed]];
+  // The groups are those of the flags that clients share, which a server does not have.
+  if (listed.length < GROUPING_THRESHOLD || command === "serve") return [["Options", listed]];
   const pick = (names: readonly string[]) =>
     names.flatMap((name) => listed.find((option) => option.name === name) ?? []);
   const common = pick(COMMON_OPTIONS[command] ?? []);

@@ -89,7 +89,9 @@ function Source({
           <Table name={`Logs of ${name}`} headers={["Name", "State"]}>
             {targets.map((target, index) => (
               <tr key={index}>
-                <td>{abbreviate(target.name)}</td>
+                <td>
+                  <code>{abbreviate(target.name)}</code>
+                </td>
                 <td>{abbreviate(target.detail, MAX_MESSAGE_CHARS)}</td>
               </tr>
             ))}
