@@ -28,6 +28,11 @@ export async function buildDebianPackage(
   const lokits = (...args: string[]) => runTool([process.execPath, "cmd/lokits.ts", ...args]);
   stage.copy(path, "usr/bin/lokits", 0o755);
   stage.copy(templatePath("lokits.service"), "usr/lib/systemd/system/lokits.service");
+  stage.copy(
+    templatePath("lokits-generator"),
+    "usr/lib/systemd/system-generators/lokits-generator",
+    0o755,
+  );
   stage.copy(templatePath("default"), "etc/default/lokits");
   stage.write("usr/share/man/man1/lokits.1.gz", gzipSync(lokits("man")));
   for (const [shell, name] of Object.entries(COMPLETIONS))

@@ -4,6 +4,8 @@ name: lokits
 services:
   lokits:
     build: .
+    # To collect the logs of this host's containers, uncomment the next line.
+    #extends: {file: collect.yaml, service: collect}
     ports: ["127.0.0.1:3100:3100"]
     volumes: ["logs:/lokits-data"]
     read_only: true
