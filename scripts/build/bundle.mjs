@@ -30,7 +30,11 @@ try {
   if (made !== undefined) rmSync(made, { recursive: true, force: true });
   console.error(`no bundle of lokits was made (has npm ci run here?): ${error.message}`);
   // The failure is fatal only when packing, because a package has no sources to fall back on.
-  if (["pack", "publish"].includes(process.env.npm_command)) process.exitCode = 1;
+  if (["pack", "publish"].includes(process.env.npm_command)) {
+    process.exitCode = 1;
+    // npm does not run `postpack` after a failure.
+    spawnSync(process.execPath, [join(dirname(script), "pack-manifest.mjs"), "restore"]);
+  }
 }
 
 /**

@@ -18,6 +18,36 @@ const NODE_20_POLYFILL =
 
 const NOT_IN_QUERY_BUNDLE = ["./bucket/bucket.ts", "./cli/help/help.ts", "./background-thread.ts"];
 
+/**
+ * Large libraries that few runs need. The npm package has them once, in the portable bundle, and the
+ * program for Bun loads them from there. Libraries that exchange objects must be listed together.
+ */
+const SHARED_LIBRARIES = [
+  "@aws-sdk/client-s3",
+  "@aws-sdk/credential-providers",
+  "@modelcontextprotocol/server",
+  "@modelcontextprotocol/server/stdio",
+  "zod",
+  "@opentelemetry/api",
+  "@opentelemetry/exporter-trace-otlp-http",
+  "@opentelemetry/resources",
+  "@opentelemetry/sdk-trace",
+];
+const toSharedFile = (library: string) => `shared-${library.match(/\w+/g)!.join("-")}.js`;
+
+const LOAD_SHARED_LIBRARIES: BunPlugin = {
+  name: "shared",
+  setup(builder) {
+    const filter = new RegExp(`^(${SHARED_LIBRARIES.join("|")})$`);
+    builder.onResolve({ filter }, ({ path }) => ({ path, namespace: "shared" }));
+    builder.onLoad({ filter, namespace: "shared" }, ({ path }) => ({
+      contents: `module.exports = require("./portable/${toSharedFile(path)}").library;`,
+      loader: "js",
+    }));
+    builder.onResolve({ filter: /^\.\/portable\// }, ({ path }) => ({ path, external: true }));
+  },
+};
+
 let cachedUiPlugin: Promise<BunPlugin> | undefined;
 
 /** Writes all bundles that the npm package ships in `dist/bundle`. */
@@ -30,12 +60,17 @@ export async function writeBundles(folder: string): Promise<void> {
 
 /** Writes the program for Bun, and beside it a small bundle for each kind of worker thread. */
 export async function writeProgramBundle(outdir: string): Promise<void> {
+  const options = { ...BUN_BUILD_OPTIONS, outdir, define: { HAS_THREAD_BUNDLES: "true" } };
+  // Bytecode is most of the package. Deeper functions, and the threads, which start only for long
+  // work, are compiled when they are first needed.
   await build({
-    ...BUN_BUILD_OPTIONS,
-    entrypoints: [PROGRAM, join(cmdDir, "thread.ts"), join(cmdDir, "background-thread.ts")],
-    outdir,
-    define: { HAS_THREAD_BUNDLES: "true" },
+    ...options,
+    entrypoints: [PROGRAM],
+    plugins: [LOAD_SHARED_LIBRARIES],
+    bytecodeDepth: 1,
   });
+  const threads = [join(cmdDir, "thread.ts"), join(cmdDir, "background-thread.ts")];
+  await build({ ...options, entrypoints: threads, bytecode: false });
 }
 
 /**
@@ -87,9 +122,16 @@ export async function writeQueryBundle(outdir: string): Promise<void> {
 
 /** Writes the CLI and the library as code-split ES modules that run on Bun, Node and Deno. */
 export async function writePortable(outdir: string): Promise<void> {
-  const entrypoints = [PROGRAM, join(cmdDir, "library/library.ts")];
+  const files = Object.fromEntries(
+    SHARED_LIBRARIES.map((name) => [
+      join(cmdDir, toSharedFile(name)),
+      `import * as all from "${name}"; export const library = all;`,
+    ]),
+  );
   await build({
-    entrypoints,
+    entrypoints: [PROGRAM, join(cmdDir, "library/library.ts"), ...Object.keys(files)],
+    files,
+    root: cmdDir,
     target: "node",
     format: "esm",
     splitting: true,

@@ -23,6 +23,7 @@ import {
 const withoutGit = skip || (!existsSync(join(ROOT, ".git")) && "this is no clone");
 const NPM = ["npm", "--no-audit", "--no-fund", "--prefer-offline", "--no-update-notifier"];
 const MAX_INSTALLED_MB = 220;
+const MAX_INSTALLED_TARBALL_MB = 150;
 
 const oldestNodeDir = new StagingDir();
 const OLDEST_NODE_BIN = join(oldestNodeDir.path, "node_modules/.bin");
@@ -54,16 +55,15 @@ test("a clone installs within the size limit, and both the clone and its packed 
     unsupported.filter((id) => !isDevelopmentOnly(id)),
     [],
   );
-  // Measure file sizes rather than disk blocks, which vary between file systems.
-  const [, bytes] = /(\d+)\ttotal/.exec(runTool(["du", "-sbc", "node_modules", "dist"], clone))!;
-  const sizeMb = Math.ceil(Number(bytes) / 1e6);
+  const sizeMb = measureMb(clone, "node_modules", "dist");
   console.log(`npm ci --omit=dev installs ${sizeMb} MB`);
   assert.ok(sizeMb <= MAX_INSTALLED_MB, `${sizeMb} MB`);
   await runSmokeTest({
     lokits: [...asNobody(OLDEST_NODE_BIN), "node", join(clone, "cmd/launch.mjs")],
     cwd: createDataFolder(stage),
   });
-  await checkInstallation(join(clone, npmPack([], clone)));
+  await checkInstallation(join(clone, npmPack([], clone)), checkTarballSize);
+  assert.equal(runTool(["git", "diff", "package.json"], clone), "");
 });
 
 test("an installation from a git URL passes the smoke test", { skip: withoutGit }, async () => {
@@ -104,8 +104,11 @@ test("the npm package depends only on Bun, passes the smoke test, and is a typed
   ]).trim();
   await checkInstallation(file, (project) => {
     const { path } = project;
-    const names = readdirSync(join(path, "node_modules")).filter((name) => !name.startsWith("."));
-    assert.deepEqual(names.sort(), ["@oven", "bun", "lokits"]);
+    checkTarballSize(project);
+    // These features load their libraries from the portable bundle.
+    const binary = `LOKITS_BINARY=${join(path, "node_modules/lokits/dist/bundle/lokits.js")}`;
+    const tests = ["./cmd/cli/mcp/mcp.test.ts", "./cmd/e2e/tracing.test.ts"];
+    runTool(["env", binary, process.execPath, "test", "--timeout=120000", ...tests]);
     // The test program reads one line from the demo bucket and one from an archived log file.
     runTool(["npx", "--no", "--offline", "lokits", "demo"], path);
     project.write("app.log", "fine\nthe key has expired\n");
@@ -170,6 +173,20 @@ async function checkInstallation(
     [],
   );
   assert.ok(listFiles(join(cwd, "lokits-data")).length > 0);
+}
+
+function checkTarballSize({ path }: StagingDir): void {
+  const names = readdirSync(join(path, "node_modules")).filter((name) => !name.startsWith("."));
+  assert.deepEqual(names.sort(), ["@oven", "bun", "lokits"]);
+  const sizeMb = measureMb(path, "node_modules");
+  console.log(`the tarball installs ${sizeMb} MB`);
+  assert.ok(sizeMb <= MAX_INSTALLED_TARBALL_MB, `${sizeMb} MB`);
+}
+
+/** Measures file sizes rather than disk blocks, which vary between file systems. */
+function measureMb(cwd: string, ...folders: string[]): number {
+  const [, bytes] = /(\d+)\ttotal/.exec(runTool(["du", "-sbc", ...folders], cwd))!;
+  return Math.ceil(Number(bytes) / 1e6);
 }
 
 /** Whether the lock file has this `name@version`, and only for development. */

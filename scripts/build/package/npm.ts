@@ -1,6 +1,5 @@
 /**
- * Builds the npm package for release. All libraries are bundled, so its only dependency is Bun. A
- * plain `npm pack` would keep every dependency.
+ * Builds the npm package for release. All libraries are bundled, so its only dependency is Bun.
  */
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
