@@ -134,7 +134,7 @@ async function startMcpGrafana(grafanaUrl: string) {
   const call = async (method: string, params: object) => {
     send({ id: ++lastId, method, params });
     for (;;) {
-      const { id, result, error } = JSON.parse((await lines.next()).value);
+      const { id, result, error } = JSON.parse((await lines.next()).value!);
       if (id !== lastId) continue;
       if (error || result.isError) throw new Error(JSON.stringify(error ?? result));
       return result;

@@ -109,6 +109,10 @@ for (const [symptom, { begin, end }] of Object.entries(OUTAGES)) {
       const unread = await queryApp(server, "unread");
       assert.deepEqual([unread.status, unread.lines], [200, []]);
       assert.match(unread.warnings.join(), /has been unreachable/);
+      for (const [app, status] of Object.entries({ fresh: 200, unread: 500 })) {
+        const url = `${server.url}/loki/api/v1/query?query=rate({app="${app}"} |~ "o.*" [1h])`;
+        assert.equal((await fetch(url, { headers: { FromAlert: "true" } })).status, status, app);
+      }
       await push(server, "fresh", "three");
       assert.deepEqual((await queryApp(server, "fresh")).lines, ["two", "three"]);
 
