@@ -145,9 +145,9 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
     rmSync(folder, { recursive: true });
   });
 
-  /** Asserts that there is at least one problem and that all match `expected`. */
+  /** Asserts that each pattern matches a problem, and each problem a pattern. */
   async function assertReported(
-    expected: RegExp,
+    expected: RegExp | RegExp[],
     text = healthyConfig,
     lokiVersion = "2.9.1",
   ): Promise<void> {
@@ -157,9 +157,18 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
       runChecks([`-config.file=${configPath}`], { timeoutMs: 100_000, lokiVersion }),
     );
     const problems = findings.filter((finding) => finding.status !== "ok");
-    assert.notDeepEqual(problems, []);
-    for (const { status, check, message, fix } of problems)
-      assert.match(`${status} ${check}: ${message} -> ${fix}`, expected);
+    const texts = problems.map(
+      ({ status, check, message, fix }) => `${status} ${check}: ${message} -> ${fix}`,
+    );
+    const patterns = [expected].flat();
+    assert.deepEqual(
+      texts.filter((text) => !patterns.some((pattern) => pattern.test(text))),
+      [],
+    );
+    assert.deepEqual(
+      patterns.filter((pattern) => !texts.some((text) => pattern.test(text))),
+      [],
+    );
     assert.ok(!JSON.stringify(findings).includes(aws.secret_access_key));
   }
 
@@ -240,7 +249,7 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
       name: "a wrong object prefix",
       right: '"prod"',
       wrong: '"prd"',
-      expected: /^error storage: .*some at prod.index/,
+      expected: [/^error storage: .*some at prod.index/, /^error storage: .*confirm_store/],
     },
     {
       name: "a wrong index prefix",

@@ -9,7 +9,7 @@ import { runtime } from "../../platform/runtime.ts";
 import type { CheckedSettings } from "../../server/config.ts";
 import { createServerBuckets } from "../../stores/open-buckets.ts";
 import { hasVolatileStore, openConfigured } from "../../stores/store-config.ts";
-import { failure, ok, type Probe } from "./probe.ts";
+import { failure, type Probe } from "./probe.ts";
 
 export function storeIdentityProbe({ walDir, loaded, limits, ingester }: CheckedSettings): Probe {
   const deps = { ...runtime, logger: NOOP_LOGGER, meter: NOOP_METER };
@@ -25,7 +25,7 @@ export function storeIdentityProbe({ walDir, loaded, limits, ingester }: Checked
       const buckets = createServerBuckets(storage, { ...deps, limits, uploader: "doctor" });
       const binding = new StoreBinding({ ...deps, schema: storage.schema, buckets, file });
       return (await binding.hasRecordedStores())
-        ? [ok("the store is the one that this server used before")]
+        ? []
         : [failure(STORE_MISMATCH.message, STORE_MISMATCH.fix)];
     },
   };
