@@ -355,7 +355,7 @@ export class MemoryHolder {
 export type QueryRank = "additional" | "ordinary" | "priority";
 const ADDITIONAL_FRACTION = 15 / 16;
 const SMALL_FRACTION = 1 / 32;
-const LARGE_FRACTION = 7 / 8;
+export const LARGE_FRACTION = 7 / 8;
 /** Optional memory may fill this fraction of its holder. */
 const OPTIONAL_FRACTION = 1 / 2;
 /** Queries take memory from their holder in steps, so that atomic operations are rare. */

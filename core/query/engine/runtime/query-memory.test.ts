@@ -271,3 +271,12 @@ test("queries take turns in the little memory that a full ingester leaves", asyn
   await clock.advance(2000);
   assert.deepEqual(await results, sizesMb);
 });
+
+test("a query that fits alone is not called too large because its competitor has just ended", async () => {
+  const { pool, memory } = setUp();
+  const other = pool.createReservation("ordinary");
+  other.reserve(30 * MB);
+  const work = (reservation: MemoryReservation) =>
+    other.use(async () => reservation.reserve(40 * MB));
+  await assert.doesNotReject(memory.run(work, neverAborted));
+});

@@ -7,10 +7,11 @@
  * Owners (tenants, and their rules) take turns both to run and to restart. The caller names the
  * owner through the query's signal, with `assignOwner`.
  */
-import type {
-  MemoryHolder,
-  MemoryReservation,
-  QueryRank,
+import {
+  LARGE_FRACTION,
+  type MemoryHolder,
+  type MemoryReservation,
+  type QueryRank,
 } from "../../../lib/concurrency/memory-budget.ts";
 import { deriveSignal, ownerOf } from "../../../lib/concurrency/scheduler.ts";
 import { Semaphore } from "../../../lib/concurrency/semaphore.ts";
@@ -204,9 +205,9 @@ export class QueryMemory {
       wasExhausted = true;
       reservation.close();
       const wanted = Math.max(error.wanted, Math.ceil(reservation.peakBytes));
-      // Other queries may have finished since the failure, so a small query is judged too large
-      // only if it had priority. A frontend's query needs less memory when it restarts.
-      const isLarge = wanted > pool.limitBytes / 2 && pool.name !== "frontend";
+      // Other queries may have finished since the failure, so one that may fit alone is judged too
+      // large only if it had priority. A frontend's query needs less memory when it restarts.
+      const isLarge = wanted > LARGE_FRACTION * pool.limitBytes && pool.name !== "frontend";
       if ((rank === "priority" || isLarge) && this.#isPoolFree())
         throw createTooLargeError(wanted, pool);
       return RETRY;
