@@ -11,7 +11,7 @@ export function asNote(text: string): string {
   return text + NOTE_SUFFIX;
 }
 
-export function isNote(warning: string): boolean {
+function isNote(warning: string): boolean {
   return warning.endsWith(NOTE_SUFFIX);
 }
 

@@ -23,7 +23,7 @@ interface Container extends ContainerOptions {
   readonly followers: Set<ServerResponse>;
 }
 
-export function containerId(name: string): string {
+function containerId(name: string): string {
   return createHash("sha256").update(name).digest("hex");
 }
 

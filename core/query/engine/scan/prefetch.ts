@@ -44,7 +44,7 @@ export function openSpanBytes(span: Span, handles: readonly BlockHandle[]): numb
 }
 
 /** Returns the memory to reserve before a span is fetched. */
-export function worstCaseBytes({ kind, bytes }: Span): number {
+function worstCaseBytes({ kind, bytes }: Span): number {
   if (kind !== "stored") return bytes;
   return Math.max(bytes, Math.min(MAX_UNDERESTIMATE * bytes, FULL_CHUNK_BYTES));
 }
