@@ -12,7 +12,7 @@ import { overrideStore } from "../store/objects/override.ts";
 import { Evidence } from "./evidence.ts";
 import { MARKS_PREFIX } from "./keys.ts";
 import { Marker, type MarkReason, REPLACED } from "./marks.ts";
-import { createSweepOptions, type PassOptions } from "./pass.ts";
+import { createSweepOptions, type PassOptions, runRetention } from "./pass.ts";
 import { dueChunks, sweep } from "./sweep.ts";
 import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
@@ -261,3 +261,32 @@ test("the delay counts from a chunk's latest mark, which must be readable", asyn
   await env.clock.advance(1);
   assert.equal((await sweep(delayed)).chunksDeleted, 1);
 });
+
+test("a mark file that cannot be read is kept", async () => {
+  const { env, options, marker, mark } = await setUp();
+  await marker.mark([mark]);
+  env.objects.faults.add({ op: "get", path: (await listKeys(env.objects, MARKS_PREFIX))[0]! });
+  const { left, failures } = await sweep(options);
+  assert.deepEqual([left, failures.length], [1, 1]);
+});
+
+test("a chunk that one of its tables lacks keeps its mark until it is restored", async () => {
+  const { env, options, marker } = await setUp();
+  const lines = [DAY_0 - 1, T].map((timeMs) => ({ timeMs, line: "night" }));
+  await env.storeChunks([{ tenant, labels: { app: "a" }, lines }]);
+  await env.objects.delete((await listKeys(env.objects, "index/"))[0]!);
+  await marker.mark([{ ...(await env.indexedChunks())[0]!.name, reason: EXPIRED }]);
+  assert.equal(
+    (await sweep(options, { restore: () => Promise.reject(new Error("down")) })).left,
+    1,
+  );
+});
+
+for (const range of [{ endMs: T + 19 }, { startMs: T + 1 }]) {
+  test(`a request with ${JSON.stringify(range)} leaves the rest of a chunk indexed`, async () => {
+    const { env } = await setUp({ indexed: ["abc"] });
+    await env.requests.add([request("", range)]);
+    await runRetention(env.passOptions());
+    assert.equal((await env.indexedLines()).length, 1);
+  });
+}

@@ -167,9 +167,10 @@ test("a column that was extracted for some rows is completed for the others", as
   const caching = await createLayoutQuerier(DOCKER_LINES, { ...CACHING, blockSize: 2000 });
   const plain = await createLayoutQuerier(DOCKER_LINES, MEMORY);
   await ask(caching, countBy("a"));
-  await ask(caching, countBy("b"), { to: 20 });
-  assert.deepEqual(
-    (await ask(caching, countBy("b"))).result,
-    (await ask(plain, countBy("b"))).result,
-  );
+  await ask(caching, countBy("b"), { to: 50 });
+  const { result, stats } = await ask(caching, countBy("b"));
+  assert.deepEqual(result, (await ask(plain, countBy("b"))).result);
+  const lines = stats.scan.decompressedLines;
+  assert.ok(lines >= 100 && lines < 130, `${lines} lines`);
+  assert.equal(await countReadLines(caching, countBy("b")), 0);
 });
