@@ -22,6 +22,8 @@ export const REPLICA_STATUS = message({
   lowestFactor: [5, uint],
   /** Where it indexes the lines that it flushes; empty before 0.6.0. */
   indexes: [6, repeated(INDEX_PERIOD)],
+  /** The warning that its store is not the recorded one, if so. */
+  storeMismatch: [7, string],
 });
 
 export type ReplicaStatus = MessageOf<typeof REPLICA_STATUS>;

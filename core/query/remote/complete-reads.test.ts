@@ -23,6 +23,7 @@ function setup(down: readonly number[] = []) {
       isIncomplete: false,
       lowestFactor: 0,
       indexes: [],
+      storeMismatch: "",
       roster: [] as RingIdentity[],
     };
     net.listen(

@@ -128,7 +128,7 @@ export class CompleteReads {
         readonly replication: Replication;
       })
     | undefined {
-    const coverage = this.#noteStatuses(statuses);
+    const coverage = this.#noteStatuses(select, statuses);
     const { holders } = coverage;
     if (this.#findGaps(holders, statuses).length > 0) return undefined;
     const callLater = this.#createLaterCall(select, quorum, () => coverage);
@@ -160,7 +160,10 @@ export class CompleteReads {
     };
   }
 
-  #noteStatuses(statuses: Statuses): Coverage {
+  #noteStatuses({ stats }: Select, statuses: Statuses): Coverage {
+    // A querier has no record of its own. If all ingesters miss their store, it is unlikely to have it.
+    const mismatches = Array.from(statuses.values(), (status) => status?.storeMismatch);
+    if (mismatches[0] && mismatches.every(Boolean)) addWarning(stats, mismatches[0]);
     this.#expireIfChanged(statuses);
     return { listed: this.#listed, holders: this.#listHolders(statuses) };
   }
@@ -183,7 +186,7 @@ export class CompleteReads {
         }
       : STATUS_ONLY;
     const { statuses, chunkKeys } = await requestStatuses(quorum, request);
-    const coverage = this.#noteStatuses(statuses);
+    const coverage = this.#noteStatuses(select, statuses);
     const { holders } = coverage;
     const flushed = parseChunkKeys(chunkKeys, select.tenant);
     return { value, flushed, holders, gaps: this.#findGaps(holders, statuses) };
@@ -263,6 +266,7 @@ export class CompleteReads {
       return (
         status?.epoch !== before?.epoch ||
         status?.departures !== before?.departures ||
+        status?.storeMismatch !== before?.storeMismatch ||
         this.#hasOtherIndex(status) !== this.#hasOtherIndex(before)
       );
     });

@@ -295,6 +295,7 @@ export class IngesterRole {
       disk,
       lifecycle: this.lifecycle,
       identity: this.#identity,
+      storeBinding: this.storeBinding,
       indexes: listIndexPeriods(this.#ports.buckets),
     });
     return this.#replica;

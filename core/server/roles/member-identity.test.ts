@@ -92,6 +92,16 @@ test("a querier whose index differs from that of the ingesters warns", async () 
   );
 });
 
+test("a separate querier warns if all ingesters miss their store", async () => {
+  const pods = await new Pods().start();
+  const ownStore = new MemoryObjectStore();
+  const querier: SimMember = { ...pods.cluster.members[3]!, roles: ["querier"], ownStore };
+  await pods.push(STREAMS);
+  for (const member of pods.members) pods.cluster.kill(Object.assign(member, { ownStore }));
+  await pods.start([...pods.members, querier]);
+  await assert.rejects(pods.query("forward", undefined, querier), /confirm_store/);
+});
+
 for (const checks of [true, false]) {
   test(`a peer at a dead member's address counts once, if it ${checks ? "checks" : "ignores"} the addressee`, async (t) => {
     if (!checks) t.mock.method(Addressing.prototype, "guard", (handlers: RpcHandlers) => handlers);

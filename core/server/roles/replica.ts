@@ -18,6 +18,7 @@ import { PUSHER, REPLICA } from "../../cluster/rpc/methods.ts";
 import type { ReplicaStatus } from "../../cluster/rpc/replica.ts";
 import { isUnimplemented } from "../../cluster/rpc/status.ts";
 import type { IngesterLifecycle } from "../../ingest/ingester/lifecycle.ts";
+import type { StoreBinding } from "../../ingest/ingester/store-binding.ts";
 import { deferred } from "../../lib/concurrency/deferred.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { Unavailable } from "../../model/errors.ts";
@@ -55,6 +56,7 @@ const GIVE_UP_MS = 5 * 60_000;
 export interface ReplicaPorts extends Pick<ClusterAccess, "rings" | "peers"> {
   readonly lifecycle: IngesterLifecycle;
   readonly identity: IdentityFile;
+  readonly storeBinding: StoreBinding;
   readonly indexes: IndexPeriod[];
   /** Undefined without a WAL, which makes every start one with a new disk. */
   readonly disk: WalDisk | undefined;
@@ -272,6 +274,7 @@ export class Replica {
       roster: this.#roster.list(),
       lowestFactor: this.#lowestFactor,
       indexes: this.#ports.indexes,
+      storeMismatch: this.#ports.storeBinding.mismatch ?? "",
     };
   }
 

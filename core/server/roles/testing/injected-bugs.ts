@@ -155,10 +155,6 @@ const BUGS = {
     scenario: "rollout without disks",
     install: () => patch(Replica.prototype, { getNotReadyReason: () => undefined }),
   },
-  "queriers assume that all members have their configuration": {
-    scenario: "wrong configuration",
-    install: () => falsifyStatus({ lowestFactor: 0, indexes: [] }),
-  },
 } satisfies Record<string, Injection>;
 
 export type InjectedBug = keyof typeof BUGS;

@@ -55,7 +55,11 @@ const MIX_UPS = {
       cluster.kill(lagging);
       [member.host, lagging.host] = [lagging.host, member.host];
       const started = cluster.start(lagging);
+      // The peer then responds first, under both names if it can.
+      const others = cluster.listServing("ingester");
+      for (const other of others) other.delayMs = 200;
       await cluster.clock.sleep(10_000);
+      for (const other of others) other.delayMs = 0;
       await Promise.all([started, cluster.start(member)]);
     },
     "its address taken by another cluster": async ({ cluster, member }) => {
