@@ -50,8 +50,8 @@ interface AgentDeps extends Sources {
 
 /** The interval at which buffering stages and batches are checked for timeouts. */
 const TICK_MS = 50;
-/** The collector has no timeout below a second, and an idle server should seldom wake up. */
-const COLLECTOR_TICK_MS = 500;
+/** The collector's timeouts are a second, which two ticks must not miss by a hair. */
+const COLLECTOR_TICK_MS = 510;
 
 export class Agent {
   readonly config: AgentConfig;
@@ -119,6 +119,7 @@ export class Agent {
     reading.catch(beginShutdown);
     try {
       while (!signal.aborted && !processor.isRejected) {
+        if (this.#options.collector) await processor.waitWhileIdle(signal);
         await runtime.clock.sleep(this.#options.collector ? COLLECTOR_TICK_MS : TICK_MS, signal);
         await processor.tick();
       }

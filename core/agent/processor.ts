@@ -9,6 +9,7 @@
 
 import { rawText } from "../lib/bytes/raw-text.ts";
 import { toHex } from "../lib/bytes/text.ts";
+import { ChangeNotifier } from "../lib/concurrency/change-notifier.ts";
 import type { Clock, Random } from "../ports/clock.ts";
 import type { Meter } from "../ports/meter.ts";
 import { type Batch, Batcher } from "./batcher.ts";
@@ -82,6 +83,7 @@ export class EntryProcessor {
   readonly #flushBytes: number;
   readonly #batchWaitMs: number;
   readonly #pendingPuts = new Set<Promise<void>>();
+  readonly #input = new ChangeNotifier();
   /** Positions that have not been flushed yet. */
   #positions = new Map<string, Position>();
   #oldestUnflushedMs: number | undefined;
@@ -166,7 +168,15 @@ export class EntryProcessor {
    */
   recordPosition(source: string, position: Position): void {
     this.#positions.set(source, position);
+    this.#input.notify();
     this.#oldestUnflushedMs ??= this.#options.clock.ticksMs();
+  }
+
+  /** Waits until `tick` may have something to do. Only sources that record positions end the wait. */
+  async waitWhileIdle(signal: AbortSignal): Promise<void> {
+    const isBuffering = ({ pipeline }: Job) => [...pipeline.bufferedEntries()].length > 0;
+    const isIdle = this.#oldestUnflushedMs === undefined && !this.#jobs.some(isBuffering);
+    if (isIdle) await this.#input.next(signal);
   }
 
   pausedUntilMs(job: Job): number {

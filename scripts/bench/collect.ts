@@ -11,8 +11,9 @@ import { inFolder } from "../../cmd/testing/process.ts";
 
 const CONTAINERS = 20;
 const LINE_INTERVAL_MS = 60_000;
-const WARM_UP_SECONDS = 30;
-const SECONDS = 90;
+/** The start is followed by compiling and garbage collections. */
+const WARM_UP_SECONDS = 120;
+const SECONDS = 180;
 
 await inFolder(async (cwd) => {
   const docker = new MockDocker();

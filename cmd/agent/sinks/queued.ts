@@ -33,7 +33,7 @@ import type { Sink, SinkDeps } from "./sink.ts";
 /** The base interval for checking whether a save is due or sending has finished. */
 const POLL_MS = 50;
 /** An idle server should seldom wake up. */
-const COLLECTOR_POLL_MS = 1000;
+const COLLECTOR_POLL_MS = 3000;
 /** The sink is behind when even the fastest client has this many unsent queue records. */
 const BEHIND_RECORDS = 6;
 /** How long the position of a missing file is kept. */
