@@ -395,12 +395,23 @@ test("a task runner's report gives way to the error above it", () => {
     "lerna ERR! npm run icons exited 1 in 'web'",
     "subprocess.CalledProcessError: Command '['icons']' returned non-zero exit status 1.",
     "Error: Command failed: node icons.js",
+    "Error: icons failed (exit 2)",
+    "> Task :icons FAILED",
+    "Error: running icons in the sandbox: exit status 2",
+    "❌ Lint failed, see the output above",
+    '#9 ERROR: process "icons" did not complete successfully: exit code: 1\nDockerfile:4\n   4 | >>> RUN icons',
     "  icons: FAIL code 1 (2.10=setup[1.00]+cmd[1.10] seconds)\n  evaluation failed :( (2.2 seconds)",
   ])
     assert.equal(
       getCauseText(summarize(`too many icons\n${report}\n${GITHUB_STEP_FAILED}`)),
       "too many icons",
     );
+});
+
+test("an exception stays the cause above a long trace, and in a step whose start was cut off", () => {
+  const trace = `TypeError: no rate\n${"    at f (a.js:1:2)\n".repeat(80)}closing`;
+  const log = `${trace}\n${GITHUB_STEP_FAILED}\n##[group]Run notify\nsent`;
+  assert.equal(getCauseText(summarize(log)), "TypeError: no rate");
 });
 
 test("a cancelled job says so, unless it had already failed", () => {

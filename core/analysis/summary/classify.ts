@@ -71,7 +71,7 @@ const SUCCESS_RULES: readonly (readonly [Role, RegExp])[] = [
 const ANY_SUCCESS_RULE = anyOf(...SUCCESS_RULES.map(([, pattern]) => pattern));
 /** What build tools and task runners put before the output of the programs that they run. */
 const TOOL_PREFIX =
-  /^\s*(?:(?:##\[error\]|\[(?!warn|debug)[\w:. -]{1,30}\]:? |[\w@/-]+:[a-z][\w:-]*: |npm (?:ERR!|error) |❌|\d+>|\d\d:\d\d:\d\d )\s*){0,2}/i;
+  /^\s*(?:(?:##\[error\]|\[(?!warn|debug)[\w:. -]{1,30}\]:? |[\w@/-]+:[a-z][\w:-]*: |npm (?:ERR!|error) |❌|\d+>|(?:[\d/-]{10} )?\d\d:\d\d:\d\d )\s*){0,2}/i;
 /** Advice and bookkeeping that tools print after any failure. */
 const BOILERPLATE = anyOf(
   // Lines with almost no text, such as separators.
@@ -182,6 +182,7 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
       /^\[ERROR\] Failed to execute goal/,
       /^\* What went wrong/,
       /^│ Error: /,
+      /^\s*error [-•] .*\.dart:\d+:\d+ /,
       /^go: (?!warning|downloading).*(?:no such|cannot|not found|does not|missing|invalid)/,
       /^(?:CMake Error|configure: error|ERROR in \S|Fatal Python error|(?:PHP )?(?:Fatal|Parse) error:|! (?:\w+ ){1,2}Error|! Undefined control|\*\* \([\w.]+\) |Undefined symbols for)/,
       /^\[error\] \S+\.\w+:\d+: |^ERROR: \S+\.\w+(?::\d+:\d+|\[\d+, \d+\])|\berror [A-Z]{2,4}\d{4}:/,
@@ -204,11 +205,12 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
   [
     "exception",
     anyOf(
-      /^\s*(?:# |Uncaught |Caused by: )?[\w.$:]*(?:Error|Exception)(?: \[\w+\])?(?::|$)/,
+      /^\s*(?:# |Uncaught |Caused by: )?[\w.$:]*(?:Error|Exception)(?: \[\w+\])?(?: ?:|$)/,
       /^\s*(?:error|fatal|E): /,
       /^##\[error\]|^npm (?:ERR!|error) /,
       /\([\w:]+Error\)$|^Error in .* :|\bKilled(?:$| {2})|No space left on device/,
       /: (?:command )?not found$/,
+      /^\S+: line \d+: .*(?:No such file or directory|Permission denied|syntax error)/,
       /^\s*(?:Fatal error|Error \(\d+\)|Module not found|\w+ Exception): |^curl: \(\d+\) .*(?:[Ff]ail|error|not )/,
       /^(?:docker: )?Error (?:response from daemon|from server)|^\s*ERR_[A-Z_]+ |^Type error: |heap out of memory/,
     ),
@@ -250,7 +252,7 @@ const OPEN_BRACE = 0x7b;
  * earlier.
  */
 export function isRecap(text: string): boolean {
-  return /^(?:\* What went wrong|\[ERROR\] Failed to execute goal|> Task )|(?:Fail(?:ed|ing) tests|Tests in error):$|Execution failed for task|^ERROR: \S+BUILD(?:\.bazel)?:[\d:]+ .* failed/.test(
+  return /^(?:\* What went wrong|\[ERROR\] Failed to execute goal)|(?:Fail(?:ed|ing) tests|Tests in error):$|Execution failed for task|^[✖✗] [^(]*$|^ERROR: \S+BUILD(?:\.bazel)?:[\d:]+ .* failed/.test(
     text,
   );
 }
@@ -258,25 +260,38 @@ export function isRecap(text: string): boolean {
 /** Lines that only pass on that something else failed. */
 const RELAYED_FAILURE = anyOf(
   /\b(?:exited|failed|finished|terminated|returned|completed) (?:with |a )?(?:non-zero )?(?:exit |error |return )?(?:code|status|value)?[ :('=]*(?:1?\d\d?|25\d)[)'.!]*$/,
-  /^(?:\W*[Ee]rror\W+)?exit (?:status|code):? \d+$/,
+  /(?:^|[Ee]rror\W+|: )exit (?:status|code):? \d+$/,
   /^\W*(?:\w+ ){0,2}(?:[Bb]uild|[Tt]ests?|[Cc]ommand|[Jj]ob|[Ss]cript|[Cc]hecks?|run) (?:FAILED|[Ff]ailed)\W*$/,
   /^\W*(?:FAILED|Failed)\W*(?:\d+ [Tt]ests?|to compile\.)?$|^Failed in branch |did NOT complete successfully/,
-  /^\W*(?:TEST FAILURE|(?:Error: )?Too many retries\b)|^##\[error\]Too many retries|\bresult to FAILURE$|^The command "/,
+  /^(?:##\[error\]|Error: |\W*)Too many retries\b|Build failed because of \w+ errors|\bresult to FAILURE$|^The command "/,
   // Task runners: Task, just, Turborepo, pnpm, Nx, Lerna, gulp, tox and Composer.
   /^task: Failed to run task|^error: [Rr]ecipe .* failed|\bcommand\b.* exited \(\d+\)$|^\s*Failed: +\S+#|ERR_PNPM_RECURSIVE|^Exit status \d/,
   /\bNX +Running targets? .* failed|^lerna ERR! .* (?:exited \d|std(?:out|err):$)|' errored after \d|: FAIL code \d|evaluation failed :\(|^\S+: exit \d+ \(|^Script .* returned with error code/,
   // Programs that ran another program.
+  /\bfailed \(exit(?: code| status)?:? \d+\)$|\bscript \S+ failed to execute|^> Task \S+ FAILED$|^\s*× Failed to build |^The following build commands failed/,
+  /^error: failed to run custom build command|^\s*process didn't exit successfully|returned a non-zero code: \d+$/,
   /^(?:subprocess\.)?CalledProcessError: |^(?:##\[error\])?(?:Error: )?Command failed(?::| with)|did not complete successfully: exit code/,
+);
+/** A report of a failure that has no other words than these gives no reason. */
+const GENERIC_WORDS: ReadonlySet<string> = new Set(
+  `a aborting above all an and app are because build builds check checks ci code command compilation
+  compile completed deploy deployment details did done due during err error errors execution exit
+  exited exiting fail failed failure failures fatal finish finished fix for had has have in info
+  information job jobs lint linting log logs more ms not occurred of one or other output please previous
+  process run s script see some status step task test tests the there to validation waiting warning was
+  were with`.split(/\s+/),
 );
 /** What tools print after the reason: advice, links, timings and the files that they wrote. */
 const AFTERWORD = anyOf(
+  // Quoted source code, and the lines that `docker build` repeats when a command fails.
+  /^[\s>]*\d+ \||^\d+\.\d{1,3}(?: |$)|^ > \[.*\] RUN |^\S*Dockerfile\S*:\d+$|^npm notice|^https?:\S+$/,
   /\b(?:[Tt]ry (?:running|again)|[Ff]or (?:more|further) (?:info|details|help)|[Ll]earn more|[Ss]ee (?:also|above|https?:)|[Rr]un [`'"].*[`'"] (?:to|for) )| --help\b/,
   /^\W*(?:[Hh]int|[Hh]elp|[Nn]ote|[Tt]ip|[Uu]sage|Duration|Time|Elapsed(?: time)?):|^\W*(?:Done|Finished|Completed) in \d|^Wrote /,
 );
 const BARE_HEADING = anyOf(
   /^\W*(?:\d+\) )?(?:Failure|FAILURE|[Ee]rror|ERROR|What went wrong|Caused by):$/,
-  /^(?:\[\w+\] )?(?:Error: [\w ]{1,30} failed|error during build|Build failed with \d+ errors?|Fail(?:ed|ing) tests):$/,
-  /^Execution failed for task '[^']*'\.$/,
+  /^(?:\[\w+\] )?(?:\S*(?:Error|Exception): [\w ]{1,30} failed|error during build|.*[Bb]uild failed with \d+ errors?|Fail(?:ed|ing) tests):$/,
+  /^Execution failed for task '[^']*'\.$|^\.\/\S+$/,
 );
 /** Progress and success, in lines that have no role. */
 const PASSING = anyOf(
@@ -299,7 +314,16 @@ export function isErrorLevel(level: string): boolean {
 }
 
 export function isRelayedFailure(text: string): boolean {
-  return RELAYED_FAILURE.test(text.slice(0, MAX_RULE_INPUT_LENGTH));
+  const head = text.slice(0, MAX_RULE_INPUT_LENGTH);
+  return RELAYED_FAILURE.test(head) || isGenericFailure(head);
+}
+
+function isGenericFailure(text: string): boolean {
+  // A heading leads to the reason, and an HTTP status is one.
+  if (!/fail|error/i.test(text) || /:(?: \|-)?$|\b[45]\d\d\b/.test(text)) return false;
+  for (const [word] of text.matchAll(/\p{L}+/gu))
+    if (!GENERIC_WORDS.has(word.toLowerCase())) return false;
+  return true;
 }
 
 export function isAfterword(text: string): boolean {

@@ -291,7 +291,8 @@ export class Job {
     const name = labelValue(labels, "step");
     const isWork = name !== "" && !this.#step.isSkipped && !CLEANUP_STEP.test(name);
     if (isWork && (this.#failedSteps[0] ?? this.#failedActionStep)) this.#laterStepCount++;
-    if (exit !== undefined && name !== "") {
+    // A log that was cut may lack the start of its failed step.
+    if (exit !== undefined && (name !== "" || exit.text.startsWith("##[error]"))) {
       if (this.#failedSteps.length === 0) this.#laterStepCount = 0;
       if (this.#failedSteps.length < MAX_FAILED_STEPS)
         this.#failedSteps.push(stepCauses.explain({ hasFailed: true })!);

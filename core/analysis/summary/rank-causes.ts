@@ -16,6 +16,7 @@ import {
   isRecap,
   isRelayedFailure,
   isRunnerFailure,
+  isStackFrame,
   type Role,
 } from "./classify.ts";
 import { copyLine, Excerpt, type TextLine } from "./excerpt.ts";
@@ -57,6 +58,8 @@ interface Candidate {
   readonly isInBaseline: boolean;
   strength: number;
   last: TextLine;
+  /** The number of stack frames in the section before `last`. */
+  framesBefore: number;
 }
 
 /** The score of each role before any penalty. */
@@ -86,9 +89,11 @@ const DEMOTED_STRENGTH = 40;
 const MIN_RELATED_SCORE = 20;
 const MAX_CANDIDATES_PER_ROLE = 3;
 const NEAR_LINES = 25;
+const COMMAND_LINES = 100;
 const ADJACENT_LINES = 3;
 const CONTEXT_LINES = 3;
 const ENDING_LINES = 12;
+const SPACE = 0x20;
 /** If the CI system reports a timeout or a lost runner, that line is the cause. */
 const TIMEOUT =
   /^(?!.*The command ").*(?:no output|exceeded the maximum|timed out|(?:took|ran) longer|shutdown signal)/i;
@@ -122,6 +127,7 @@ export class CauseRanker {
   #recentLines: ClassifiedLine[] = [];
   #incompleteExcerpts: Excerpt[] = [];
   #position = 0;
+  #frames = 0;
   #lastSuccessPosition = 0;
 
   constructor(labels: Labels) {
@@ -136,6 +142,7 @@ export class CauseRanker {
       return;
     }
     this.#position = line.position;
+    if (line.text.charCodeAt(0) <= SPACE && isStackFrame(line.text)) this.#frames++;
     this.#tests.add(line.text, role, this.#recentLines[this.#recentLines.length - 1]?.text);
     if (role === "passed" || role === "success") this.#demoteCandidates(role);
     if (this.#incompleteExcerpts.length > 0) {
@@ -214,10 +221,14 @@ export class CauseRanker {
     };
   }
 
-  #score({ strength, last, isInBaseline }: Candidate, end: number | undefined): number {
+  #score(
+    { strength, last, isInBaseline, framesBefore }: Candidate,
+    end: number | undefined,
+  ): number {
     if (isInBaseline) return 0;
     if (end === undefined) return strength;
-    const distance = Math.max(0, end - last.position);
+    // A long stack trace does not make its exception any older.
+    const distance = Math.max(0, end - last.position - (this.#frames - framesBefore));
     // Compilers and test runners continue after a failure, so their reports are often far from the
     // end. Their penalty grows in coarse steps, so that nearby reports tie and the first one wins.
     if (strength > INDIRECT_STRENGTH) {
@@ -293,6 +304,7 @@ export class CauseRanker {
       role === "cause" && candidate?.strength === INDIRECT_STRENGTH && !isRecap(line.text);
     if (candidate !== undefined && candidate.isInBaseline === isInBaseline && !followsRecap) {
       candidate.last = line;
+      candidate.framesBefore = this.#frames;
       return;
     }
     const candidates = this.#candidates.get(role) ?? [];
@@ -310,6 +322,7 @@ export class CauseRanker {
       isInBaseline,
       strength: this.#getInitialStrength(line),
       last: line,
+      framesBefore: this.#frames,
     });
     if (candidates.length > MAX_CANDIDATES_PER_ROLE) {
       const weakerOfOldestTwo = candidates[0]!.strength < candidates[1]!.strength ? 0 : 1;
@@ -319,10 +332,12 @@ export class CauseRanker {
   }
 
   /** An exception shortly before a failed test or a tool's verdict is probably its reason. */
-  #promotePrecedingException({ role, position }: ClassifiedLine): void {
-    const exception = this.#findNearbyCandidate("exception", NEAR_LINES);
+  #promotePrecedingException({ role, position, text }: ClassifiedLine): void {
+    // Docker reports on a whole command, which may have printed much after its exception.
+    const isDocker = text.includes("did not complete successfully");
+    const exception = this.#findNearbyCandidate("exception", isDocker ? COMMAND_LINES : NEAR_LINES);
     if (exception === undefined) return;
-    if (role === "failure" || position - exception.last.position <= ENDING_LINES)
+    if (isDocker || role === "failure" || position - exception.last.position <= ENDING_LINES)
       exception.strength = Math.max(exception.strength, INDIRECT_STRENGTH);
   }
 
@@ -353,7 +368,9 @@ function skipHeadings(excerpt: Excerpt): Excerpt {
 
 function mayGiveReason(line: ClassifiedLine): boolean {
   const { role, text, isInBaseline } = line;
-  if (isInBaseline || role === "verdict" || isPassing(line)) return false;
+  if (isInBaseline || role === "verdict") return false;
+  if (text.startsWith('{"')) return true;
+  if (isPassing(line)) return false;
   if (isBoilerplate(text) || isRelayedFailure(text)) return false;
   return role in STRENGTHS || !isAfterword(text);
 }
