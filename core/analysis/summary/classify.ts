@@ -268,7 +268,7 @@ const RELAYED_FAILURE = anyOf(
   /^task: Failed to run task|^error: [Rr]ecipe .* failed|\bcommand\b.* exited \(\d+\)$|^\s*Failed: +\S+#|ERR_PNPM_RECURSIVE|^Exit status \d/,
   /\bNX +Running targets? .* failed|^lerna ERR! .* (?:exited \d|std(?:out|err):$)|' errored after \d|: FAIL code \d|evaluation failed :\(|^\S+: exit \d+ \(|^Script .* returned with error code/,
   // Programs that ran another program.
-  /\bfailed \(exit(?: code| status)?:? \d+\)$|\bscript \S+ failed to execute|^> Task \S+ FAILED$|^\s*× Failed to build |^The following build commands failed/,
+  /\bfailed \(exit(?: code| status)?:? \d+\)$|\bscript \S+ failed to execute|^\s*× Failed to build |^The following build commands failed/,
   /^error: failed to run custom build command|^\s*process didn't exit successfully|returned a non-zero code: \d+$/,
   /^(?:subprocess\.)?CalledProcessError: |^(?:##\[error\])?(?:Error: )?Command failed(?::| with)|did not complete successfully: exit code/,
 );

@@ -342,6 +342,8 @@ export class CauseRanker {
   }
 
   #getInitialStrength({ role, text }: ClassifiedLine): number {
+    // Gradle names the task here, and gives the reason elsewhere.
+    if (text.startsWith("> Task ")) return STRENGTHS.verdict!;
     // The strength check excludes a failure that was demoted or is only a recap.
     const isInFailedTest =
       role === "exception" &&
@@ -370,7 +372,7 @@ function mayGiveReason(line: ClassifiedLine): boolean {
   const { role, text, isInBaseline } = line;
   if (isInBaseline || role === "verdict") return false;
   if (text.startsWith('{"')) return true;
-  if (isPassing(line)) return false;
+  if (isPassing(line) || text.startsWith("> Task ")) return false;
   if (isBoilerplate(text) || isRelayedFailure(text)) return false;
   return role in STRENGTHS || !isAfterword(text);
 }

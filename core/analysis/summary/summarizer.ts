@@ -325,13 +325,13 @@ export class Summarizer {
     if (container !== "") shown = `${container} | ${shown}`;
     const isError = level === "error" && !isEcho;
     job.add({
-      isError,
       text: shown,
       number,
       position: ++source.position,
       role,
       timeMs,
       isInBaseline,
+      isError,
     });
     return job;
   }

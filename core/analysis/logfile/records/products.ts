@@ -182,8 +182,9 @@ export function createCellReader(names: readonly string[], cells: readonly strin
 /** A name with a dot is a nested field. Null, objects and lists are read as "". */
 export function createObjectReader(object: JsonObject): FieldReader {
   return (name) => {
-    let value: unknown = object;
-    for (const key of name.split(".")) value = isObject(value) ? value[key] : undefined;
+    const dot = name.indexOf(".");
+    const parent = dot < 0 ? object : object[name.slice(0, dot)];
+    const value = isObject(parent) ? parent[name.slice(dot + 1)] : undefined;
     if (value === undefined) return undefined;
     return typeof value === "object" ? "" : String(value);
   };

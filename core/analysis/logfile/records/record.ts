@@ -76,15 +76,20 @@ export function detectRecordFormat(head: Uint8Array, isSplit: boolean): RecordFo
     /\r?\n/,
     SAMPLE_LINES,
   );
-  const objects = lines.map(parseObject).filter(isObject).map(createObjectReader);
-  const product = findProduct(({ matches }) => objects.some((field) => matches?.(field, isSplit)));
+  const objects = new Map(lines.map((line) => [line, parseObject(line)]));
+  // Lines with the same fields come from the same product, so one of each kind is tested.
+  const kinds = new Map(
+    [...objects.values()].filter(isObject).map((object) => [Object.keys(object).join(), object]),
+  );
+  const fields = Array.from(kinds.values(), createObjectReader);
+  const product = findProduct(({ matches }) => fields.some((field) => matches?.(field, isSplit)));
   if (isSplit || product !== undefined) return { kind: "envelope", product };
   if (lines[0] && GRAFANA_HEADER.test(lines[0]))
     return { kind: "prefixed", hasGrafanaHeader: true };
   const isCommon = (test: (line: string) => boolean) =>
     lines.filter(test).length >= MIN_SHARE * lines.length;
   const isDocker = (line: string) => line.startsWith(DOCKER_START) && unwrap(line).message !== line;
-  if (isCommon((line) => isEnvelope(parseObject(line) ?? {}) && !isDocker(line)))
+  if (isCommon((line) => isEnvelope(objects.get(line) ?? {}) && !isDocker(line)))
     return { kind: "envelope" };
   const hasNewPrefix = (line: string) =>
     !line.startsWith("{") && findJsonStart(line) > 0 && !KNOWN_PREFIX.test(stripColours(line));
