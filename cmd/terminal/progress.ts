@@ -2,7 +2,7 @@
  * The progress bar of long commands, such as `ingest [####----] 5000 lines, 12.0 MB/s, 3s left`. It
  * is drawn on stderr, and only if that is a terminal.
  */
-import { runtime } from "../platform/runtime.ts";
+import { systemClock } from "../../adapters/runtime/bun/clock.ts";
 
 const REDRAW_MS = 200;
 /** The remaining time is not estimated before this much has elapsed. */
@@ -21,7 +21,7 @@ export class Progress {
   readonly #unit: string;
   readonly #isVisible: boolean;
   readonly #showsRate: boolean;
-  readonly #startMs = runtime.clock.ticksMs();
+  readonly #startMs = systemClock.ticksMs();
   #lastDrawMs = 0;
   #bytes = 0;
   #items = 0;
@@ -42,7 +42,7 @@ export class Progress {
     this.#bytes += bytes;
     this.#items += items;
     if (totalBytes > 0) this.#totalBytes = totalBytes;
-    const now = runtime.clock.ticksMs();
+    const now = systemClock.ticksMs();
     if (!this.#isVisible || now - this.#lastDrawMs < REDRAW_MS) return;
     this.#lastDrawMs = now;
     // The prefix returns to the start of the line and erases it.
