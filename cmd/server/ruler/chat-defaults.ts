@@ -48,9 +48,12 @@ export function listWebhookWarnings(config: Config): string[] {
 
 /** Returns the webhook's keys that are set, other than its URL. */
 export function listWebhookOptions(config: Config): string[] {
-  return ["format", "template", "headers", "repeat_interval"]
-    .map((name) => `ruler.webhook_${name}`)
-    .filter((key) => !config.isDefault(key));
+  return [
+    "ruler.webhook_format",
+    "ruler.webhook_template",
+    "ruler.webhook_headers",
+    "ruler.webhook_repeat_interval",
+  ].filter((key) => !config.isDefault(key));
 }
 
 function sendsMessages(config: Config): boolean {
