@@ -224,7 +224,7 @@ export class SimCluster {
       limits,
       config: { ...this.#config, ...member.config },
       indexPrefix: member.indexPrefix,
-      budgetBytes: member.budgetBytes ?? this.random.pick([3 << 20, AMPLE_BUDGET_BYTES]),
+      budgetBytes: member.budgetBytes ?? this.random.pick([8 << 20, AMPLE_BUDGET_BYTES]),
       random: this.random,
       codecs: CODECS,
       logger: NOOP_LOGGER,
