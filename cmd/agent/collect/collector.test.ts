@@ -184,8 +184,12 @@ test("every event is stored once through kills, restarts, rotations and removals
     const file = join(host.folder, "logs/cart.log");
     const ledger: string[] = [];
     let eventCount = 0;
+    // After a restart, a file's lines get the dates written in them, which the queries must cover.
+    const yesterday = new Date(Date.now() - DAY_MS).toISOString().slice(0, 10);
+    const redate = (line: string) =>
+      line.replace(/\d{4}([-/])\d\d\1\d\d/, (_, separator) => yesterday.replaceAll("-", separator));
     const nextLines = () => {
-      const { lines } = RECORDED_TRACES[eventCount++ % RECORDED_TRACES.length]!;
+      const lines = RECORDED_TRACES[eventCount++ % RECORDED_TRACES.length]!.lines.map(redate);
       const last = `served ${eventCount} ${"é".repeat(eventCount % 7 === 0 ? 20_000 : 1)}`;
       ledger.push("repeated", "repeated", lines.join("\n").replace(/^\n|\n$/g, ""), last);
       return ["repeated", "repeated", ...lines, last];
