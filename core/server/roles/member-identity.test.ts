@@ -10,6 +10,7 @@ import { SimDisk } from "../../sim/disk.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import type { SimMember } from "./testing/cluster.ts";
 import { createStranger, FACTOR_KEY, removeWalFiles } from "./testing/mix-ups.ts";
+import { patch } from "./testing/patch.ts";
 import { Pods, STREAMS } from "./testing/pods.ts";
 
 type Three = [SimMember, SimMember, SimMember];
@@ -104,7 +105,8 @@ test("a separate querier warns if all ingesters miss their store", async () => {
 
 for (const checks of [true, false]) {
   test(`a peer at a dead member's address counts once, if it ${checks ? "checks" : "ignores"} the addressee`, async (t) => {
-    if (!checks) t.mock.method(Addressing.prototype, "guard", (handlers: RpcHandlers) => handlers);
+    if (!checks)
+      t.after(patch(Addressing.prototype, { guard: (handlers: RpcHandlers) => handlers }));
     const pods = await new Pods().start();
     const [peer, dead, holder] = pods.members as Three;
     pods.cluster.kill(peer);

@@ -87,7 +87,10 @@ test(`a bit flip is detected, affects only its object and invents no line (seed 
   assert.equal(original.lines.length, 60);
   assert.deepEqual(original.warnings, []);
   const originalLines = new Set(original.lines);
-  const keys = (await Array.fromAsync(objects.list(""))).map(({ key }) => key);
+  // Of the store's identity, only the key is ever used.
+  const keys = (await Array.fromAsync(objects.list("")))
+    .map(({ key }) => key)
+    .filter((key) => !key.startsWith("lokits/identity/"));
   const random = new Random(SEED);
   for (let flip = 0; flip < FLIPS; flip++) {
     const key = keys[flip % keys.length]!;
