@@ -53,11 +53,15 @@ let api: KubeApiserver;
 let minio: Required<S3Service>;
 let runner: PodRunner;
 
+// Bun ends a hook at the default timeout, which the build alone can reach on a busy machine.
+if (!skip) {
+  const build = [process.execPath, "scripts/build/package.ts", "image", "chart", "sbom"];
+  runTool([...build, `--debs=${IMAGE_DEBS_DIR}`, `--out=${folder.path}`]);
+}
+
 before(
   async () => {
     if (skip) return;
-    const build = [process.execPath, "scripts/build/package.ts", "image", "chart", "sbom"];
-    runTool([...build, `--debs=${IMAGE_DEBS_DIR}`, `--out=${folder.path}`]);
     api = await startKubeApiserver(folder.path);
     if (WITHOUT_MOUNTS) return;
     minio = (await startMinio()) ?? assert.fail(WITHOUT_MINIO);

@@ -19,20 +19,6 @@ tests:
 
   - interval: 1m
     input_series:
-      - series: lokits_ingester_store_mismatch{job="lokits", instance="a"}
-        values: 0 1
-    alert_rule_test:
-      - {alertname: LokitsStoreMismatch, eval_time: 0m, exp_alerts: []}
-      - alertname: LokitsStoreMismatch
-        eval_time: 1m
-        exp_alerts:
-          - exp_labels: {severity: critical, job: lokits, instance: a}
-            exp_annotations:
-              summary: The store of a is empty or another one.
-              runbook: docs/runbook.md#lokitsstoremismatch
-
-  - interval: 1m
-    input_series:
       - series: lokits_ingester_store_outage_seconds{job="lokits", instance="a"}
         values: 0 0 45 105
     alert_rule_test:
@@ -44,6 +30,20 @@ tests:
             exp_annotations:
               summary: a cannot write to the bucket.
               runbook: docs/runbook.md#lokitsbucketunwritable
+
+  - interval: 1m
+    input_series:
+      - series: lokits_ingester_store_mismatch{job="lokits", instance="a"}
+        values: 0 1
+    alert_rule_test:
+      - {alertname: LokitsStoreMismatch, eval_time: 0m, exp_alerts: []}
+      - alertname: LokitsStoreMismatch
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: lokits, instance: a}
+            exp_annotations:
+              summary: The store of a is empty or another one.
+              runbook: docs/runbook.md#lokitsstoremismatch
 
   - interval: 1m
     input_series:
