@@ -13,6 +13,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { requiredAccess } from "../../core/server/http/route.ts";
 import { createAllRoutes } from "../../fixtures/http/routes.ts";
+import { startCollector } from "../agent/collect/collector.ts";
 import { startGateway } from "../server/cluster/gateway.ts";
 import { bearer, sendRequest } from "../testing/auth-server.ts";
 import { eventually } from "../testing/external-programs.ts";
@@ -310,7 +311,9 @@ test("a frontend restricts every read route, through a scheduler and its caches"
 
 test("rules, deletes and all other tenant routes reject a restricted credential", async () => {
   await using cluster = await inProcessCluster(["all"], SETTINGS);
-  const url = await cluster.start("all");
+  // Only a server that collects has the route of its sources.
+  const collect = { sources: [`${cluster.folder}/*.log`], tenant: "shared" };
+  const url = await cluster.start("all", { collect }, startCollector);
   const headers = toHeaders({ name: "shop", tenant: "shared" });
   for (const route of ALL_ROUTES.filter(({ supportsLabelPolicy }) => !supportsLabelPolicy)) {
     for (const method of Object.keys(route.methods)) {

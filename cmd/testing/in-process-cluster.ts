@@ -10,6 +10,7 @@ import type { RpcPeer } from "../../core/ports/rpc.ts";
 import { freePorts } from "../../scripts/integration/free-port.ts";
 import { type App, startApp } from "../server/app.ts";
 import { type AppSettings, loadSettings } from "../server/config.ts";
+import type { StartCollector } from "../server/modules/collector.ts";
 import { memberSettings, mergeSettings, type Settings } from "./member-settings.ts";
 
 const TEST_SETTINGS = {
@@ -56,8 +57,12 @@ export async function inProcessCluster(roles: readonly string[], settings: Setti
     load,
     stop,
     /** Starts a member and returns its HTTP URL. */
-    async start(name: string, overrides?: Settings): Promise<string> {
-      const app = await startApp(await load(name, overrides));
+    async start(
+      name: string,
+      overrides?: Settings,
+      startCollector?: StartCollector,
+    ): Promise<string> {
+      const app = await startApp(await load(name, overrides), startCollector);
       running.set(name, app);
       return app.url;
     },
