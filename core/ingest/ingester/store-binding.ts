@@ -99,14 +99,25 @@ export class StoreBinding implements ChunkSink {
     await Promise.all(this.#stores.map((store) => this.#checkQuietly(store)));
   }
 
-  /** Like `check`, for local stores, which can be unmounted at any time, and for unchecked ones. */
-  async checkIfCheap(): Promise<void> {
+  /** Whether no check of a recorded store has succeeded yet. */
+  get isUnchecked(): boolean {
+    return this.#stores.some(
+      (store) => store.state === "unknown" && this.#listRecords(store).length > 0,
+    );
+  }
+
+  /**
+   * Like `check`, for local stores, which can be unmounted at any time, and for unchecked ones.
+   * Returns false if they have not responded within `waitMs`.
+   */
+  async checkIfCheap(waitMs = CHECK_WAIT_MS, signal?: AbortSignal): Promise<boolean> {
     const checks = this.#stores
       .filter((store) => store.bucket.measureDisk !== undefined || store.state === "unknown")
       .filter((store) => this.#listRecords(store).length > 0)
       .map((store) => this.#checkQuietly(store));
-    if (checks.length > 0)
-      await waitAtMost({ clock: this.#deps.clock, ms: CHECK_WAIT_MS }, Promise.all(checks));
+    if (checks.length === 0) return true;
+    const timeout = { clock: this.#deps.clock, ms: waitMs, signal };
+    return (await waitAtMost(timeout, Promise.all(checks))) !== undefined;
   }
 
   /** Compares without writing anything. */

@@ -15,6 +15,9 @@ import type { RoleContext } from "./context.ts";
 import type { IngesterRole } from "./ingester.ts";
 import type { ClusterAccess, Rings } from "./rings.ts";
 
+/** A pass is skipped if the store has not confirmed its identity within this time. */
+const STORE_CHECK_WAIT_MS = 20_000;
+
 export interface CompactorPorts extends ClusterAccess {
   /** The local ingester, if any. It must outlive the compactor, which asks it to flush. */
   readonly ingester: IngesterRole | undefined;
@@ -59,8 +62,8 @@ export function createCompactorRole(context: RoleContext, ports: CompactorPorts)
     ...(requests && { deletes: { requests, settings: deletes, barrier } }),
     mayChangeBucket: async (...args) => {
       const binding = ports.ingester?.storeBinding;
-      await binding?.checkIfCheap();
-      if (binding?.mismatch !== undefined) return false;
+      if ((await binding?.checkIfCheap(STORE_CHECK_WAIT_MS)) === false) return false;
+      if (binding?.isUnchecked || binding?.mismatch !== undefined) return false;
       return (await ports.mayChangeBucket?.(...args)) ?? true;
     },
     isLeader: () => isLeader(ports.rings),

@@ -3,17 +3,27 @@
 import type { StoreBinding } from "../../ingest/ingester/store-binding.ts";
 import { Unavailable } from "../../model/errors.ts";
 import { addWarning } from "../../model/stats.ts";
+import { withoutNotes } from "../../model/warnings.ts";
 import type { LogSource, Select } from "../../ports/log-source.ts";
+
+const UNCHECKED = "the store has not confirmed its identity yet, so stored lines may be missing";
 
 export function withStoreCheck(
   source: LogSource,
-  binding: Pick<StoreBinding, "checkIfCheap" | "mismatch">,
+  binding: Pick<StoreBinding, "checkIfCheap" | "isUnchecked" | "mismatch">,
 ): LogSource {
-  const check = async <T>({ stats }: Select, read: () => Promise<T>): Promise<T> => {
-    await binding.checkIfCheap();
+  const check = async <T>({ stats, signal }: Select, read: () => Promise<T>): Promise<T> => {
+    const hasResponded = await binding.checkIfCheap();
     const before = binding.mismatch;
     const result = await read();
-    const mismatch = before ?? binding.mismatch;
+    // A result that would pass for complete waits for a slow check. In an outage it warns anyway.
+    const seemsComplete = withoutNotes(stats?.warnings ?? []).length === 0;
+    if (seemsComplete && (!hasResponded || binding.isUnchecked)) {
+      await binding.checkIfCheap(Infinity, signal);
+      signal?.throwIfAborted();
+    }
+    const mismatch =
+      before ?? binding.mismatch ?? (seemsComplete && binding.isUnchecked ? UNCHECKED : undefined);
     if (mismatch === undefined) return result;
     if (stats === undefined) throw new Unavailable(mismatch);
     addWarning(stats, mismatch);

@@ -125,6 +125,20 @@ async function startUsed(): Promise<Machine> {
   return machine;
 }
 
+for (const kind of ["is slow", "fails"]) {
+  test(`a query of another store warns if the check of its identity ${kind}`, async () => {
+    const machine = await startUsed();
+    machine.store = new MemoryObjectStore();
+    machine.store.get = async () => {
+      if (kind === "fails") throw new Error("connection reset");
+      await machine.time.sleep(2500);
+      return undefined;
+    };
+    await machine.start();
+    await assert.rejects(machine.query(), /stored lines may be missing/);
+  });
+}
+
 for (const kind of ["empty", "another server's"]) {
   test(`a server keeps its lines and warns while its store is ${kind}`, async () => {
     const machine = await startUsed();

@@ -153,7 +153,12 @@ const WRAPPERS: Record<string, Wrapper> = {
   },
   "a join of two copies": { wrap: (source) => joinSources([source, source]) },
   "the check of the store": {
-    wrap: (source) => withStoreCheck(source, { checkIfCheap: async () => {}, mismatch: undefined }),
+    wrap: (source) =>
+      withStoreCheck(source, {
+        checkIfCheap: async () => true,
+        isUnchecked: false,
+        mismatch: undefined,
+      }),
   },
   "the notes of a trial": {
     wrap: (source) => withBlindSpotNotes(source, { flushedAfterMs: 1000, notes: [] }, clock),
