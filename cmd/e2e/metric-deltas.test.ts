@@ -20,6 +20,8 @@ const FLAGS = [
   "-ingester.accept-late-lines=false",
   "-compactor.retention-enabled=true",
   "-compactor.compaction-interval=1h",
+  // A count reads no lines once they are indexed, which would depend on timing.
+  "-store.index-segments=false",
 ];
 
 /** Matches series that depend on timing or background activity. */
