@@ -8,6 +8,8 @@ import { test } from "node:test";
 import { runCluster } from "./testing/cluster-run.ts";
 import { SCENARIOS } from "./testing/cluster-scenarios.ts";
 
+const WRONG_RULE_RESULT = /the rule "\w+" of member-\d found/;
+
 for (const { name: scenario } of SCENARIOS.filter(({ name }) => name !== "long partition")) {
   test(`a simulated cluster loses nothing and shows nothing twice: ${scenario}`, async () => {
     const { counts } = await runCluster(1, { scenario });
@@ -37,7 +39,12 @@ test("the simulation detects injected bugs", async () => {
   for (const [bug, expectedError] of cases) {
     // Any change to the code can shift which seeds meet a bug.
     const runSeeds = async () => {
-      for (let seed = 1; seed <= 40; seed++) await runCluster(seed, { bug });
+      for (let seed = 1; seed <= 40; seed++) {
+        await runCluster(seed, { bug }).catch((error: Error) => {
+          // A rule may meet the bug first, which says nothing about the check under test.
+          if (!WRONG_RULE_RESULT.test(error.message)) throw error;
+        });
+      }
     };
     await assert.rejects(runSeeds, expectedError, bug);
   }
@@ -46,5 +53,5 @@ test("the simulation detects injected bugs", async () => {
 test("the simulation detects a rule that uses an incomplete result", async () => {
   await assert.rejects(async () => {
     for (let seed = 1; seed <= 20; seed++) await runCluster(seed, { bug: "rules ignore warnings" });
-  }, /the rule "\w+" of member-\d found/);
+  }, WRONG_RULE_RESULT);
 });
