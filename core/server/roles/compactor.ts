@@ -60,11 +60,11 @@ export function createCompactorRole(context: RoleContext, ports: CompactorPorts)
     locations: listIndexLocations(ports.buckets),
     tenantLimits: context.limits,
     ...(requests && { deletes: { requests, settings: deletes, barrier } }),
-    mayChangeBucket: async (...args) => {
+    mayChangeBucket: async (pass, isPass) => {
       const binding = ports.ingester?.storeBinding;
-      if ((await binding?.checkIfCheap(STORE_CHECK_WAIT_MS)) === false) return false;
+      if ((await binding?.checkIfCheap(STORE_CHECK_WAIT_MS, pass.signal)) === false) return false;
       if (binding?.isUnchecked || binding?.mismatch !== undefined) return false;
-      return (await ports.mayChangeBucket?.(...args)) ?? true;
+      return (await ports.mayChangeBucket?.(pass, isPass)) ?? true;
     },
     isLeader: () => isLeader(ports.rings),
     compactionIntervalMs: config.ms("compactor.compaction_interval"),

@@ -13,13 +13,17 @@ export function withStoreCheck(
   binding: Pick<StoreBinding, "checkIfCheap" | "isUnchecked" | "mismatch">,
 ): LogSource {
   const check = async <T>({ stats, signal }: Select, read: () => Promise<T>): Promise<T> => {
+    // Calls in the same turn share one check. The read waits for it only briefly.
+    const checked = binding.checkIfCheap(Infinity, signal);
     const hasResponded = await binding.checkIfCheap();
     const before = binding.mismatch;
     const result = await read();
     // A result that would pass for complete waits for a slow check. In an outage it warns anyway.
     const seemsComplete = withoutNotes(stats?.warnings ?? []).length === 0;
     if (seemsComplete && (!hasResponded || binding.isUnchecked)) {
-      await binding.checkIfCheap(Infinity, signal);
+      await checked;
+      // The read has succeeded, so a check that failed before it may succeed now.
+      if (binding.isUnchecked && !signal?.aborted) await binding.checkIfCheap(Infinity, signal);
       signal?.throwIfAborted();
     }
     const mismatch =

@@ -13,6 +13,7 @@ import { SimDisk } from "../../sim/disk.ts";
 import { MemberClock } from "../../sim/member-clock.ts";
 import { Random } from "../../sim/random.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
+import { LEASE_PREFIX } from "../../storage/compactor/keys.ts";
 import { IDENTITY_PREFIX } from "../../storage/store/identity.ts";
 import { listKeys } from "../../storage/store/objects/list-keys.ts";
 import { IDENTITY_FILE } from "../../storage/wal/identity-file.ts";
@@ -34,6 +35,7 @@ class Machine {
   store = new MemoryObjectStore();
   clock = new MemberClock(this.time);
   server!: SimServer;
+  hasCompactor = false;
   beforePut = (_key: string) => {};
 
   get ingester() {
@@ -58,8 +60,16 @@ class Machine {
     const record = (name: string, value: number) => void this.metrics.set(name, value);
     this.server = new SimServer({
       name: "single",
-      roles: ["distributor", "ingester", "querier"],
-      config: { "storage_config.index_segments": false },
+      roles: [
+        "distributor",
+        "ingester",
+        "querier",
+        ...(this.hasCompactor ? ["compactor" as const] : []),
+      ],
+      config: {
+        "storage_config.index_segments": false,
+        "compactor.compaction_interval": msToNs(30_000),
+      },
       ingester: { chunkIdlePeriodMs: 60_000, chunkRetainPeriodMs: 60_000 },
       limits: { forTenant: () => ({ ...DEFAULT_LIMITS, maxEntriesLimitPerQuery: 0 }) },
       budgetBytes: AMPLE_BUDGET_BYTES,
@@ -109,6 +119,23 @@ class Machine {
     return this.run(queryLines(this.server.querier!, query));
   }
 
+  /** Makes the store run `action` before each read of its identity. */
+  beforeCheck(action: () => Promise<void>): void {
+    const get = this.store.get.bind(this.store);
+    this.store.get = async (key, ...rest) => {
+      if (key.startsWith(IDENTITY_PREFIX)) await action();
+      return await get(key, ...rest);
+    };
+  }
+
+  /** Whether the compactor writes to the store within several of its intervals. */
+  async compacts(): Promise<boolean> {
+    let hasWritten = false;
+    this.beforePut = (key) => void (hasWritten ||= key.startsWith(LEASE_PREFIX));
+    await this.time.advance(120_000);
+    return hasWritten;
+  }
+
   async assertStoresAll(): Promise<void> {
     await this.flush();
     await this.start();
@@ -138,6 +165,54 @@ for (const kind of ["is slow", "fails"]) {
     await assert.rejects(machine.query(), /stored lines may be missing/);
   });
 }
+
+test("a query waits for a slow check of the identity, and starts no second one", async () => {
+  const machine = await startUsed();
+  let checks = 0;
+  machine.beforeCheck(() => {
+    checks++;
+    return machine.time.sleep(2500);
+  });
+  assert.deepEqual(await machine.query(), machine.lines);
+  assert.equal(checks, 1);
+});
+
+async function startCompacting(): Promise<Machine> {
+  const machine = await startUsed();
+  await machine.flush();
+  machine.hasCompactor = true;
+  return await machine.start();
+}
+
+test("the compactor waits for a slow check of its own store", async () => {
+  const machine = await startCompacting();
+  machine.beforeCheck(() => machine.time.sleep(2500));
+  assert.equal(await machine.compacts(), true);
+});
+
+for (const kind of ["is slow", "hangs", "fails from the start"]) {
+  test(`the compactor leaves another store alone if the check of its identity ${kind}`, async () => {
+    const machine = await startCompacting();
+    // Just before the first pass, so that no other check notices the change.
+    await machine.time.advance(29_000);
+    machine.store = (await startUsed()).store;
+    machine.beforeCheck(async () => {
+      if (kind === "fails from the start") throw new Error("connection reset");
+      await machine.time.sleep(kind === "hangs" ? HOUR_MS : 15_000);
+    });
+    if (kind === "fails from the start") await machine.start();
+    assert.equal(await machine.compacts(), false);
+  });
+}
+
+test("the compactor stops without waiting for a check of the identity", async () => {
+  const machine = await startCompacting();
+  machine.beforeCheck(() => machine.time.sleep(HOUR_MS));
+  await machine.time.advance(31_000);
+  const startMs = machine.time.nowMs();
+  await machine.run(machine.server.compactor!.stop());
+  assert.ok(machine.time.nowMs() - startMs < 1000);
+});
 
 for (const kind of ["empty", "another server's"]) {
   test(`a server keeps its lines and warns while its store is ${kind}`, async () => {
