@@ -172,7 +172,8 @@ for (const fault of ["frozen", "cut off"]) {
     await pods.push(STREAMS);
     const setAway = (isAway: boolean) => {
       if (fault === "frozen") away.running!.clock.setPaused(isAway);
-      else away.isPartitioned = isAway;
+      // A member that can still reach the store flushes at once, and so misses nothing.
+      else away.isPartitioned = away.failsUploads = isAway;
     };
     setAway(true);
     await pods.wait(45_000);

@@ -176,12 +176,13 @@ test("a migration omits deleted lines of a renamed tenant, and none of the targe
     { tenant: "u", labels: { app: "a" }, lines: [{ timeMs: DAY_0, line: "secret" }] },
   ]);
   const own = await copy.indexedLines();
-  assert.equal((await migrate({ tenants: new Map([["t", "u"]]) })).linesDeleted, 4);
+  const { linesDeleted } = await migrate({ tenants: new Map([["t", "u"]]) });
   await runPass(copy.passOptions());
   assert.deepEqual(await copy.indexedLines(), [
     ...own,
     ...kept.map((line) => line.replace("t", "u")),
   ]);
+  assert.equal(linesDeleted, 4);
 });
 
 test("a migration applies processed requests to orphans, but not to lines pushed again", async () => {
@@ -193,8 +194,9 @@ test("a migration applies processed requests to orphans, but not to lines pushed
   await env.storeChunks([
     { tenant: "t", labels: { app: "a" }, lines: [{ timeMs: DAY_0, line: "secret" }] },
   ]);
-  assert.equal((await migrate()).unindexed, 1);
+  const { unindexed } = await migrate();
   assert.deepEqual(await copy.indexedLines(), [`t {app="a"} ${DAY_0} secret`, ...kept]);
+  assert.equal(unindexed, 1);
   assert.equal((await migrate({ ignoresOrphans: true })).skipped, 1);
 });
 
