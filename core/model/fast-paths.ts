@@ -95,16 +95,6 @@ export const FAST_PATHS = {
   blockPrefilter: new FastPath({ maxRowFraction: 1 / 8 }),
   /** Line filters run on the search kernel. The runtime finds a few plain literals faster. */
   needleKernel: new FastPath({ maxNativeLiterals: 3 }),
-  /** Lines that lack a label filter's value are dropped before they are parsed. */
-  valuePrefilter: new FastPath({}),
-  /** A kernel tests a field before the line is parsed. Each field costs a pass over the rows. */
-  fieldPrefilter: new FastPath({ maxFields: 3 }),
-  /** Rows whose metadata lacks a filter's value are dropped before their labels are built. */
-  metadataPrefilter: new FastPath({}),
-  /** Streams that agree on the labels in use share the state of a text pipeline. */
-  sharedStreamState: new FastPath({}),
-  /** A count whose stages read only stream labels runs them once for a block. */
-  uniformSamples: new FastPath({}),
 
   /** The lines of a file are selected in its raw text, before timestamps and labels are detected. */
   fileSelector: new FastPath({}),

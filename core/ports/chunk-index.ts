@@ -168,6 +168,8 @@ export interface JsonShape<Key = string> {
   readonly fields: readonly JsonField<Key>[];
   /** The error details with which the stage fails after these fields, as on a truncated line. */
   readonly error: string | undefined;
+  /** Set if the lines have these fields in any order. */
+  readonly isUnordered?: boolean;
 }
 
 export interface JsonField<Key = string> {
@@ -181,13 +183,15 @@ export interface JsonField<Key = string> {
 /**
  * The field layout of a line as the `logfmt` stage parses it, without the values. A line that
  * contains `=` has no shape if it also has an invalid key or escape, a repeated name, or a bare
- * word equal to a field's name.
+ * word that repeats a field's name.
  */
 export interface LogfmtShape {
   /** Every `key=value` in line order, under its sanitized name. Values may be empty. */
   readonly fields: readonly { readonly name: string; readonly column: number }[];
   /** True if the line may also have bare words or syntax errors. */
   readonly isLoose: boolean;
+  /** Set if the lines have these fields in any order. */
+  readonly isUnordered?: boolean;
 }
 
 /**

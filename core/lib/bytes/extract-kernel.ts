@@ -2,33 +2,36 @@
  * Parses many log lines at once with the WebAssembly kernels of core/lib/bytes/kernels/extract.as,
  * without a string or an object for any line.
  *
- * Lines (rows) are first copied into a window. A parser then splits each into a skeleton, which is
- * what remains of the line without its values, and a list of values. Lines of one kind share their
- * skeleton, so the caller reads each distinct one once, and learns where to find a field: its slot
- * in the list. Selected values get dictionary codes, or replace the lines for the next parser.
+ * Lines (rows) are first copied into a window. A parser then gives each an outcome, and puts the
+ * values that are wanted into numbered columns. The values of a column get dictionary codes, or
+ * replace the lines for the next parser.
  *
  * The kernels decide only well-formed lines, and each thread has one window. It is valid until the
  * next `await`.
  */
 import type { Block } from "../../model/block.ts";
+import { type KeySelector, type ScannerModule, startScanners } from "./field-scanner.ts";
 import { EXTRACT_WASM } from "./kernels.gen.ts";
-import { startKernel } from "./wasm-kernel.ts";
 
 /** In place of the start of a line, and as a code: the row was dropped, or has no such value. */
 export const ABSENT_ROW = 0;
 /** In the same places: the row is left to the TypeScript stages. */
 export const UNDECIDED_ROW = 1;
 
-/** What to select from the rows of a skeleton, if not the value in a slot. */
-export const SELECTION = { nothing: -1, emptyText: -2, wholeLine: -3, undecided: -4 } as const;
+/** The options of `readFields`. By default it reads JSON, and a column keeps its first value. */
+export const FIELD_OPTIONS = {
+  logfmt: 1,
+  /** Whitespace may precede the object. */
+  skipsIndent: 2,
+  /** An error within any array makes the line undecided. */
+  checksArrays: 4,
+  keepsLast: 8,
+  /** A second value makes the cell undecided. */
+  keepsNoRepeat: 16,
+} as const;
 
-/** Flags in the end of a value. */
-export const HAS_ESCAPES = 1 << 30;
-const HAS_NON_ASCII = 1 << 29;
-export const ADDRESS_MASK = HAS_NON_ASCII - 1;
-
-/** The most values that a pattern or a regex may capture. */
-export const MAX_CAPTURES = 64;
+/** The most values that a parser may take from a line. */
+export const MAX_COLUMNS = 64;
 export const MAX_ARGUMENT_BYTES = 1 << 16;
 
 /** Lines that are closer than this are copied together with the bytes between them. */
@@ -43,13 +46,13 @@ export interface WindowCodes {
 
 interface KernelFunctions {
   startWindow(): void;
-  readJson(rows: number, entersArrays: boolean): void;
-  readLogfmt(rows: number, readsBareKeys: boolean): void;
+  clearColumn(rows: number, column: number): void;
+  readFields(rows: number, caller: number, options: number, wanted: number): void;
   readPattern(rows: number, captures: number): void;
   readRegexp(rows: number, entry: number, groups: number): void;
-  selectValues(rows: number): void;
-  internRanges(rows: number, codes: number): number;
-  deriveLines(rows: number): void;
+  markPresence(rows: number, column: number): void;
+  internCells(rows: number, column: number): number;
+  deriveLines(rows: number, column: number, keepsLine: boolean): void;
   useDerivedLines(rows: number): void;
   decolorize(rows: number): void;
 }
@@ -59,14 +62,14 @@ let sharedKernel: ExtractKernel | null | undefined;
 
 export function getExtractKernel(): ExtractKernel | null {
   if (sharedKernel === undefined) {
-    const exports = startKernel(EXTRACT_WASM);
-    sharedKernel = exports === undefined ? null : new ExtractKernel(exports);
+    const module = startScanners(EXTRACT_WASM);
+    sharedKernel = module === undefined ? null : new ExtractKernel(module);
   }
   return sharedKernel;
 }
 
 export class ExtractKernel {
-  /** The whole memory, in which lines, skeletons and values have their addresses. */
+  /** The whole memory, in which lines and values have their addresses. */
   readonly text: Uint8Array;
   readonly view: DataView;
   /** The bounds of each row's current line. Setting a start to ABSENT_ROW drops the row. */
@@ -76,15 +79,16 @@ export class ExtractKernel {
   /** The parameters of `readPattern` and `readRegexp`. */
   readonly argument: Uint8Array;
   rows = 0;
-  readonly #shapes: Uint16Array;
+  readonly #outcomes: Uint8Array;
   readonly #codes: Uint16Array;
-  readonly #slots: Int32Array;
+  readonly #module: ScannerModule;
   readonly #distinct: Int32Array;
   readonly #textStart: number;
   readonly #textLimit: number;
   #textEnd = 0;
 
-  constructor(exports: WebAssembly.Exports) {
+  constructor(module: ScannerModule) {
+    const { exports } = module;
     const { buffer } = exports["memory"] as WebAssembly.Memory;
     const constant = (name: string): number => (exports[name] as WebAssembly.Global).value;
     const maxRows = constant("MAX_ROWS");
@@ -95,9 +99,9 @@ export class ExtractKernel {
     this.ends = new Uint32Array(buffer, constant("ENDS"), maxRows);
     this.functions = exports as unknown as KernelFunctions;
     this.argument = new Uint8Array(buffer, constant("ARGUMENT"), MAX_ARGUMENT_BYTES);
-    this.#shapes = new Uint16Array(buffer, constant("SHAPES"), maxRows);
+    this.#outcomes = new Uint8Array(buffer, constant("OUTCOMES"), maxRows);
     this.#codes = new Uint16Array(buffer, constant("CODES"), maxRows);
-    this.#slots = new Int32Array(buffer, constant("SLOTS"), maxCodes);
+    this.#module = module;
     this.#distinct = new Int32Array(buffer, constant("DISTINCT"), 2 * maxCodes);
     this.#textStart = constant("TEXT");
     this.#textLimit = this.#textStart + constant("TEXT_BYTES");
@@ -154,24 +158,33 @@ export class ExtractKernel {
     return count;
   }
 
-  /** Call it after a parser. The codes stay valid until the next one, the values until `intern…`. */
-  internSkeletons(): WindowCodes {
-    return this.#intern(this.#shapes);
+  /**
+   * Scans the lines into columns that have been cleared. A key's ID, modulo MAX_COLUMNS, is its
+   * column. Unless `wanted` is 0, a line is read only until so many columns have a value.
+   */
+  readFields(selector: KeySelector, options: number, wanted: number): void {
+    this.#module.withSelectors(selector, selector, () =>
+      this.functions.readFields(this.rows, selector.callerId, options, wanted),
+    );
   }
 
-  /** `slots` has a slot or a SELECTION for the code of each skeleton. */
-  select(slots: readonly number[]): void {
-    this.#slots.set(slots);
-    this.functions.selectValues(this.rows);
+  /** For each row, one of the two markers, or 2 plus the outcome of the last parser. */
+  get outcomes(): Uint8Array {
+    return this.#outcomes.subarray(0, this.rows);
   }
 
-  /** Call it after `select`. The result is valid until the next call. */
-  internSelected(): WindowCodes {
-    return this.#intern(this.#codes);
+  /** The result is valid until the next call of this or of `markPresence`. */
+  internColumn(column: number): WindowCodes {
+    const count = this.functions.internCells(this.rows, column);
+    return {
+      codes: this.#codes.subarray(0, this.rows),
+      values: this.#distinct.subarray(0, 2 * count),
+    };
   }
 
-  #intern(codes: Uint16Array): WindowCodes {
-    const count = this.functions.internRanges(this.rows, codes.byteOffset);
-    return { codes: codes.subarray(0, this.rows), values: this.#distinct.subarray(0, 2 * count) };
+  /** Returns the code 2 for an empty value, and 3 for any other. */
+  markPresence(column: number): Uint16Array {
+    this.functions.markPresence(this.rows, column);
+    return this.#codes.subarray(0, this.rows);
   }
 }

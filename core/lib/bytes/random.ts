@@ -40,6 +40,13 @@ export class Random implements RandomPort {
     return this.fraction() < probability;
   }
 
+  /** Returns the items in a random order. */
+  shuffle<T>(items: readonly T[]): T[] {
+    const shuffled: T[] = [];
+    for (const item of items) shuffled.splice(this.int(0, shuffled.length + 1), 0, item);
+    return shuffled;
+  }
+
   /** The list must not be empty. */
   pick<T>(list: readonly T[]): T {
     return list[this.int(0, list.length)]!;

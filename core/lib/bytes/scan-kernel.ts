@@ -12,12 +12,6 @@ import { startKernel } from "./wasm-kernel.ts";
 
 /** The kernels that take one byte-array argument and produce two 32-bit integers per line. */
 export type RowKernel =
-  /**
-   * Takes a NUL-terminated label name. Produces the start and end offset of that field's
-   * value, or zeros if it has none.
-   */
-  | "jsonField"
-  | "logfmtField"
   /** Takes needles from `encodeNeedles`. Produces 1 if the line contains one or else 0, and 0. */
   | "searchRows"
   /**

@@ -8,7 +8,10 @@ import { fromBase64 } from "./text.ts";
  * Returns the module's exports, or undefined if the runtime cannot compile it, as on edge workers.
  * Callers then fall back to JavaScript.
  */
-export function startKernel(base64: string): WebAssembly.Exports | undefined {
+export function startKernel(
+  base64: string,
+  imports?: WebAssembly.Imports,
+): WebAssembly.Exports | undefined {
   if (typeof WebAssembly === "undefined") return undefined;
   let module: WebAssembly.Module;
   try {
@@ -16,5 +19,5 @@ export function startKernel(base64: string): WebAssembly.Exports | undefined {
   } catch {
     return undefined;
   }
-  return new WebAssembly.Instance(module).exports;
+  return new WebAssembly.Instance(module, imports).exports;
 }

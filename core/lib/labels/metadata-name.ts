@@ -1,7 +1,6 @@
 /**
  * Normalizes external attribute names, such as `http.method`, to valid label and metadata names.
  */
-import { isDigit, isLetter } from "../bytes/ascii.ts";
 
 /**
  * Returns a name of letters, digits and underscores that does not start with a digit. As in Loki 3,
@@ -16,24 +15,6 @@ export function metadataName(name: string): string {
   // The name has no ASCII letter or digit. If it consists only of underscores, it is kept.
   if (clean === "_") return /^_+$/.test(name) ? name : encodeCodePoints(name);
   return /^[0-9]/.test(clean) ? `key_${clean}` : clean || "_";
-}
-
-/**
- * Returns a predicate for whether a string stored in a chunk normalizes to one of `names`. Older
- * versions of Loki stored names without normalizing them. A chunk has up to 100,000 strings, so the
- * first character is used to skip normalization for most.
- */
-export function createStoredNameMatcher(names: ReadonlySet<string>): (symbol: string) => boolean {
-  const rewritten = [...names].filter(mayBeRewritten);
-  const initials = new Set(rewritten.map((name) => name.charCodeAt(0)));
-  const hasKeyPrefix = rewritten.some((name) => name.startsWith("key_"));
-  return (symbol) => {
-    if (rewritten.length === 0) return names.has(symbol);
-    // Normalization keeps a leading letter, and puts `key_` before a leading digit.
-    const first = symbol.charCodeAt(0);
-    const mayMatch = isDigit(first) ? hasKeyPrefix : !isLetter(first) || initials.has(first);
-    return names.has(mayMatch ? metadataName(symbol) : symbol);
-  };
 }
 
 /**

@@ -1,124 +1,17 @@
 /**
- * Tests two shortcuts that a pipeline takes on a block of log lines (rows), by comparing them with
- * running all stages on every row.
- *
- * A field prefilter handles queries such as `| json | status >= 500`: it scans for the one field
- * and drops rows before the parser runs. Row grouping handles metric queries: rows with equal
- * metadata or equal regex captures get the same labels, so the stages run once per group.
+ * Tests that a metric query has the same samples whether it reads only the labels that it uses, or
+ * all of them.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch as search } from "../../lib/bytes/search.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
-import type { Labels } from "../../model/labels.ts";
 import { Random } from "../../sim/random.ts";
-import { pickRows } from "../../storage/chunk/sort.ts";
 import type { VectorAggregation } from "../syntax/ast.ts";
-import { parseLogQuery, parseQuery } from "../syntax/parse.ts";
-import { BaseLabels } from "./base-labels.ts";
+import { parseQuery } from "../syntax/parse.ts";
 import { LabelSet } from "./label-set.ts";
-import { NameTable } from "./name-table.ts";
-import { logHints } from "./parser-hints.ts";
-import { splitTail } from "./pipeline.ts";
 import { compileExtractor, pushGrouping } from "./sample-extractor.ts";
-import { StageRunner } from "./stage-runner.ts";
 import { blockOf, streamOf, type TestEntry } from "./testing/blocks.ts";
-import { corruptSometimes, generateJsonLine, JSON_PIPELINES } from "./testing/json-lines.ts";
-
-test("JSON prefilters keep every row that passes the stages, and drop most others", () => {
-  const random = new Random(1);
-  const entries = Array.from({ length: 3000 }, () => ({
-    time: 0n,
-    line: generateJsonLine(random),
-  }));
-  const longEntry = { time: 0n, line: `{"msg":"${"x".repeat(70_000)}","status":500}` };
-  const firstEntries = entries.slice(0, 100);
-  const statusLabels: Labels = [["status", "500"]];
-  // The filler between the lines looks like JSON, to catch reads past the end of a line.
-  const largeBlock = blockOf([...entries, longEntry, ...firstEntries], '":200}');
-  // The inputs are a whole block, rows in random order, and two blocks in which `status` is also a
-  // stream label or metadata.
-  const inputs = [
-    { block: largeBlock, labels: [] },
-    {
-      block: pickRows(
-        largeBlock,
-        Uint32Array.from(firstEntries, () => random.int(0, 3000)),
-      ),
-      labels: [],
-    },
-    { block: blockOf(firstEntries), labels: statusLabels },
-    {
-      block: blockOf(firstEntries.map((entry) => ({ ...entry, metadata: statusLabels }))),
-      labels: [],
-    },
-  ];
-  for (const query of JSON_PIPELINES.filter((text) => text.startsWith("| "))) {
-    const { stages } = splitTail(parseLogQuery(`{app="x"} ${query}`).stages);
-    for (const { block, labels } of inputs) {
-      const runner = new StageRunner(new NameTable(), stages, logHints(stages), { search });
-      const base = new BaseLabels(labels, runner.names);
-      const kept = new Set(runner.select(block, { first: 0, end: block.rows }, base).view());
-      for (let row = 0; row < block.rows; row++)
-        assert.ok(kept.has(row) || !runner.process(block, row, base), `${query}, row ${row}`);
-      // The first pipeline, `| json | status >= 500`, shows that the prefilter really drops rows.
-      if (block === largeBlock && query === JSON_PIPELINES[0])
-        assert.ok(kept.size < 0.6 * block.rows);
-    }
-  }
-});
-
-test("logfmt prefilters keep every row that passes the stages, and drop most others", () => {
-  const random = new Random(3);
-  const keys = [
-    "status",
-    "status",
-    "status2",
-    "x.status",
-    "a_b",
-    "a.b",
-    "aéb",
-    "b",
-    "status\u00a0",
-    "",
-  ];
-  const values = [
-    "200",
-    "200",
-    "500",
-    '"503"',
-    "2s",
-    "",
-    '""',
-    "a=b",
-    '"\\u003500"',
-    '"\\" status=1"',
-  ];
-  const generatePair = () =>
-    random.pick(keys) + (random.chance(0.9) ? `=${random.pick(values)}` : "");
-  const entries = Array.from({ length: 3000 }, () => ({
-    time: 0n,
-    line: corruptSometimes(
-      random,
-      Array.from({ length: random.int(0, 6) }, generatePair).join(" "),
-    ),
-  }));
-  for (const flag of ["", "--strict", "--keep-empty"]) {
-    for (const filter of ["status >= 500", "status != 200", "a_b > 1s", 'a_b="500"']) {
-      // The filler between the lines looks like logfmt, to catch reads past the end of a line.
-      const block = blockOf(entries, random.pick(["", '"', "=1 ", "s=1 "]));
-      const query = `{app="x"} | logfmt ${flag} | ${filter}`;
-      const { stages } = splitTail(parseLogQuery(query).stages);
-      const runner = new StageRunner(new NameTable(), stages, logHints(stages), { search });
-      const base = new BaseLabels([], runner.names);
-      const kept = new Set(runner.select(block, { first: 0, end: block.rows }, base).view());
-      for (let row = 0; row < block.rows; row++)
-        assert.ok(kept.has(row) || !runner.process(block, row, base), `${query}, row ${row}`);
-      // There is no prefilter with `--keep-empty`.
-      if (flag !== "--keep-empty") assert.ok(kept.size < 0.7 * block.rows, query);
-    }
-  }
-});
 
 test("grouping rows by metadata value yields the same samples as processing each row", () => {
   const random = new Random(2);

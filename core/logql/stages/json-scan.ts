@@ -24,6 +24,18 @@ export const JSON_ERROR_DETAILS = {
   escape: "Encountered an invalid escape sequence in a string",
 } as const;
 
+/** The outcomes of parsing a line, by the numbers that the scanner reports and segments store. */
+export const JSON_OUTCOMES = [
+  ...(["object", "array", "string", "empty", "other"] as const).map((start) => ({
+    start,
+    error: undefined,
+  })),
+  ...(["object", "array", "malformed", "string", "unknown", "escape"] as const).map((name) => ({
+    start: "object" as const,
+    error: JSON_ERROR_DETAILS[name],
+  })),
+];
+
 /** Returns the offset of the first non-whitespace byte. */
 export function skipSpace(text: Uint8Array, offset: number, end: number): number {
   while (offset < end) {

@@ -5,9 +5,6 @@ import { hexValue } from "../../lib/bytes/ascii.ts";
 import { decodeText, encodeInto } from "./decode-text.ts";
 
 const BACKSLASH = 0x5c;
-const QUOTE = 0x22;
-const LETTER_N = 0x6e;
-const LETTER_T = 0x74;
 const LETTER_U = 0x75;
 
 /** Maps the byte after a backslash to its value, or to 0 if the escape is invalid. */
@@ -116,14 +113,4 @@ function parseHexUnit(bytes: Uint8Array, offset: number, end: number): number {
     unit = unit * 16 + value;
   }
   return unit;
-}
-
-/** Whether there is an escape other than `\"`, `\\`, `\n` and `\t`, which are always valid. */
-export function hasRareEscape(text: Uint8Array, start: number, end: number): boolean {
-  for (let offset = start; offset < end; offset++) {
-    if (text[offset] !== BACKSLASH) continue;
-    const next = text[++offset];
-    if (next !== QUOTE && next !== BACKSLASH && next !== LETTER_N && next !== LETTER_T) return true;
-  }
-  return false;
 }

@@ -157,7 +157,7 @@ export function getThreshold(filter: QuantityFilter): number {
   return Number(filter.value / NS_PER_SECOND) + Number(filter.value % NS_PER_SECOND) / 1e9;
 }
 
-export function compare(value: number, op: CompareOp, operand: number): boolean {
+function compare(value: number, op: CompareOp, operand: number): boolean {
   switch (op) {
     case ">":
       return value > operand;

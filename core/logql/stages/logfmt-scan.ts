@@ -9,6 +9,9 @@ const EQUALS = 0x3d;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 
+/** Like JSON_OUTCOMES. A line is "loose" unless it consists entirely of well-formed pairs. */
+export const LOGFMT_OUTCOMES = [{ isLoose: false }, { isLoose: true }];
+
 export class LogfmtScanner {
   #text: Uint8Array = new Uint8Array(0);
   #lineStart = 0;

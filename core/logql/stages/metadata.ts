@@ -9,9 +9,8 @@
  *     pairs:       [0, 1, 0, 2]      the name and value of each pair, as indexes into `symbols`
  *     pairStarts:  [0, 1, 2]         the first pair of each row, then the number of pairs
  */
-import { createStoredNameMatcher, metadataName } from "../../lib/labels/metadata-name.ts";
+import { metadataName } from "../../lib/labels/metadata-name.ts";
 import type { MetadataColumn } from "../../model/block.ts";
-import { ANY_METADATA } from "../../model/matcher.ts";
 import { hashText } from "./decode-text.ts";
 import { DETAILS, ERROR } from "./error-labels.ts";
 import type { LabelBuilder } from "./label-builder.ts";
@@ -101,28 +100,5 @@ export class MetadataReader {
     this.#generation = generation;
     this.#ids = new Int32Array(symbols.length).fill(UNRESOLVED);
     this.#hashes = new Int32Array(symbols.length);
-  }
-}
-
-/** Decides whether a block's metadata can affect a query that needs only some labels. */
-export class MetadataRelevance {
-  /** Undefined when any name may matter. */
-  readonly #isWanted: ((symbol: string) => boolean) | undefined;
-  #symbols: readonly string[] | undefined;
-  #isNeeded = false;
-
-  constructor(neededNames: ReadonlySet<string> | undefined) {
-    if (neededNames === undefined || neededNames.has(ANY_METADATA)) return;
-    this.#isWanted = createStoredNameMatcher(new Set([...neededNames, ERROR]));
-  }
-
-  isRelevant(column: MetadataColumn | undefined): boolean {
-    if (column === undefined) return false;
-    if (this.#isWanted === undefined) return true;
-    if (column.symbols !== this.#symbols) {
-      this.#symbols = column.symbols;
-      this.#isNeeded = column.symbols.some(this.#isWanted);
-    }
-    return this.#isNeeded;
   }
 }

@@ -130,7 +130,7 @@ class StreamPipeline {
   run(block: Block, range: RowRange, options: RunOptions = {}): MatchedRows {
     this.#runner.trim();
     this.#state.refresh();
-    const selection = this.#runner.select(block, range, this.#state.base);
+    const selection = this.#runner.select(block, range);
     if (this.#dropped !== undefined) selection.narrow(block, this.#dropped, false);
     if (selection.count === 0) return new MatchedRows(block, NO_ROWS, []);
     const { limit = selection.count, backward = false } = options;

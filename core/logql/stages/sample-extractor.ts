@@ -6,13 +6,11 @@
 import { truncateArray } from "../../lib/bytes/copy.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
-import { FAST_PATHS } from "../../model/fast-paths.ts";
 import type { Grouping, RangeAggregation, RangeOp, VectorAggregation } from "../syntax/ast.ts";
 import { countsBytes } from "../syntax/ast.ts";
-import { DETAILS, ERROR, PRESERVE } from "./error-labels.ts";
 import type { LabelSet } from "./label-set.ts";
 import { createProjection, type Projection } from "./label-set-cache.ts";
-import { MetadataReader, MetadataRelevance } from "./metadata.ts";
+import { MetadataReader } from "./metadata.ts";
 import { NameTable } from "./name-table.ts";
 import type { ParserHints, UsedFields } from "./parser-hints.ts";
 import { logHints, metricHints } from "./parser-hints.ts";
@@ -30,9 +28,7 @@ import {
   type StageRunnerOptions,
   StreamState,
 } from "./stage-runner.ts";
-import { StreamClasses } from "./stream-classes.ts";
 import { templateFields } from "./template.ts";
-import { TRAITS } from "./traits.ts";
 import { UnwrapValue } from "./unwrap.ts";
 
 /** Whether a row's timestamp lies in a time window that the query aggregates. */
@@ -49,7 +45,7 @@ export interface ExtractorOptions extends StageRunnerOptions {
   /** The labels that samples keep, in place of the aggregation's grouping. Parsers are not affected. */
   readonly output?: Grouping | undefined;
   /**
-   * If set, only the structured metadata and stream labels with these names are read, except for
+   * If set, only the structured metadata with these names is read, except for
    * rows that end up with an error.
    */
   readonly metadataNames?: ReadonlySet<string> | undefined;
@@ -104,12 +100,10 @@ export class Extractor {
   readonly #runner: StageRunner;
   readonly #projection: Projection;
   readonly #valueSource: ValueSource;
-  readonly #metadataRelevance: MetadataRelevance;
   readonly #isInWindow: InWindow;
   readonly #keepsFailures: boolean;
   readonly #precompute: Precompute | undefined;
   readonly #metadataReader: MetadataReader | undefined;
-  readonly #sharedStates: StreamClasses<StreamState> | undefined;
   readonly #streams = new WeakMap<StreamId, StreamExtractor>();
 
   constructor(aggregation: RangeAggregation, options: ExtractorOptions) {
@@ -124,37 +118,18 @@ export class Extractor {
     else this.#valueSource = isBytes ? "bytes" : "one";
     this.#projection = createProjection(options.output ?? sampleGrouping(aggregation), names);
     this.#runner = new StageRunner(names, stages, hints, options);
-    const onlyFilters = stages.every(({ kind }) => TRAITS[kind].isFilter);
-    this.#metadataRelevance = new MetadataRelevance(onlyFilters ? hints.neededNames : undefined);
     this.#metadataReader = options.metadataNames && new MetadataReader(options.metadataNames);
     this.#isInWindow = options.isInWindow ?? (() => true);
     this.#keepsFailures = options.keepsFailures ?? false;
     this.#precompute = options.precompute;
-    if (options.metadataNames !== undefined && FAST_PATHS.sharedStreamState.take()) {
-      // A wanted name matters even if the result lacks it, since it decides when a parser stops.
-      const used = [
-        ...options.metadataNames,
-        ...(hints.neededNames ?? []),
-        ERROR,
-        DETAILS,
-        PRESERVE,
-      ];
-      this.#sharedStates = new StreamClasses(new Set(used), (stream) => this.#createState(stream));
-    }
-  }
-
-  #createState(stream: StreamId): StreamState {
-    return new StreamState(this.#runner, stream, this.#projection);
   }
 
   forStream(stream: StreamId): StreamExtractor {
     let extractor = this.#streams.get(stream);
     if (extractor === undefined) {
-      const state = this.#sharedStates?.get(stream) ?? this.#createState(stream);
+      const state = new StreamState(this.#runner, stream, this.#projection);
       extractor = new StreamExtractor(this.#runner, state, {
-        createFullState: () => this.#createState(stream),
         valueSource: this.#valueSource,
-        metadataRelevance: this.#metadataRelevance,
         metadataReader: this.#metadataReader,
         isInWindow: this.#isInWindow,
         keepsFailures: this.#keepsFailures,
@@ -167,10 +142,7 @@ export class Extractor {
 }
 
 interface ExtractorDeps {
-  /** Creates a state with all labels of the stream, of which a shared state has only some. */
-  readonly createFullState: () => StreamState;
   readonly valueSource: ValueSource;
-  readonly metadataRelevance: MetadataRelevance;
   /** A reader of only the metadata names that the query needs, if those are known. */
   readonly metadataReader: MetadataReader | undefined;
   readonly isInWindow: InWindow;
@@ -179,17 +151,14 @@ interface ExtractorDeps {
 }
 
 /**
- * Turns a stream's blocks into samples. In general the stages run on every row whose sample is not
- * precomputed. If they read only stream labels, they run just once per block.
+ * Turns a stream's blocks into samples. The stages run on every row whose sample is not
+ * precomputed.
  */
 export class StreamExtractor {
   readonly #runner: StageRunner;
   readonly #state: StreamState;
-  readonly #createFullState: () => StreamState;
-  #fullState: StreamState | undefined;
   readonly #metadataReader: MetadataReader | undefined;
   readonly #valueSource: ValueSource;
-  readonly #metadataRelevance: MetadataRelevance;
   readonly #isInWindow: InWindow;
   readonly #keepsFailures: boolean;
   readonly #precompute: ExtractorDeps["precompute"];
@@ -197,22 +166,12 @@ export class StreamExtractor {
   constructor(
     runner: StageRunner,
     state: StreamState,
-    {
-      createFullState,
-      valueSource,
-      metadataRelevance,
-      metadataReader,
-      isInWindow,
-      keepsFailures,
-      precompute,
-    }: ExtractorDeps,
+    { valueSource, metadataReader, isInWindow, keepsFailures, precompute }: ExtractorDeps,
   ) {
     this.#runner = runner;
     this.#state = state;
-    this.#createFullState = createFullState;
     this.#metadataReader = metadataReader;
     this.#valueSource = valueSource;
-    this.#metadataRelevance = metadataRelevance;
     this.#isInWindow = isInWindow;
     this.#keepsFailures = keepsFailures;
     this.#precompute = precompute;
@@ -227,28 +186,17 @@ export class StreamExtractor {
   run(block: Block, rows: RowRange): Samples {
     this.#runner.trim();
     this.#state.refresh();
-    this.#fullState?.refresh();
-    const selection = this.#runner.select(block, rows, this.#state.base);
+    const selection = this.#runner.select(block, rows);
     if (selection.count === 0) return NO_SAMPLES;
     const value = this.#valueSource;
-    const isUniform =
-      this.#runner.labelsOnly && !this.#metadataRelevance.isRelevant(block.metadata);
+    const known = this.#precompute(block, selection.view());
+    const only = known?.outcomes.length === 1 ? known.outcomes[0] : undefined;
     // A source that is not a string is an `unwrap`.
-    if (typeof value === "string" && isUniform && FAST_PATHS.uniformSamples.take())
-      return this.#runPerBlock(block, selection, value);
-    return this.#runPerRow(block, selection, value, this.#precompute(block, selection.view()));
-  }
-
-  /** Fast path: if the stages read only stream labels, the result of one row applies to all. */
-  #runPerBlock(block: Block, selection: Selection, value: "one" | "bytes"): Samples {
-    const { row } = this.#runner;
-    if (!this.#runner.process(block, selection.row(0), this.#state.base)) return NO_SAMPLES;
-    // A row with an error needs all its labels, and whether it matters depends on its timestamp.
-    if (row.labels.error !== "") return this.#runPerRow(block, selection, value);
-    const labels = this.#state.sets.resolve(row.labels);
-    const rows = selection.copy();
-    const values = value === "one" ? ones(rows.length) : lineSizes(block, rows);
-    return { count: rows.length, rows, labels, values };
+    if (typeof only !== "object" || typeof value !== "string")
+      return this.#runPerRow(block, selection, value, known);
+    const selected = selection.copy();
+    const values = value === "one" ? ones(selected.length) : lineSizes(block, selected);
+    return { count: selected.length, rows: selected, labels: only.series, values };
   }
 
   #runPerRow(
@@ -289,11 +237,9 @@ export class StreamExtractor {
     if (!this.#runner.process(block, index, this.#state.base, this.#metadataReader)) return;
     const number = sampleValue(row, this.#valueSource);
     if (number === undefined) return;
-    let state = this.#state;
+    const state = this.#state;
     if (row.labels.error !== "" && this.#metadataReader !== undefined) {
       // A row with an error keeps all its labels, so process it again with the unused ones.
-      this.#fullState ??= this.#createFullState();
-      state = this.#fullState;
       this.#runner.process(block, index, state.base);
       // The value is already known. This call restores any error that `unwrap` sets on the row.
       sampleValue(row, this.#valueSource);

@@ -17,10 +17,8 @@ import type { Projection } from "./label-set-cache.ts";
 import { LabelSetCache } from "./label-set-cache.ts";
 import type { LineFilter } from "./line-filter.ts";
 import type { MetadataReader } from "./metadata.ts";
-import { findRequiredPairs, MetadataPrefilter } from "./metadata-prefilter.ts";
 import { NameTable } from "./name-table.ts";
 import type { ParserHints } from "./parser-hints.ts";
-import { createPrefilters, type Prefilter } from "./prefilter.ts";
 import type { LokiStage } from "./reorder.ts";
 import { Row, type RowStage } from "./row.ts";
 import { Selection } from "./selection.ts";
@@ -62,7 +60,6 @@ export class StageRunner {
   /** True if rows with equal labels get the same result. */
   readonly labelsOnly: boolean;
   readonly #filters: readonly LineFilter[];
-  readonly #prefilters: readonly (Prefilter | MetadataPrefilter)[];
   readonly #selection = new Selection();
   /** Counts the templates' work on the current row. */
   readonly #templateBudget = new TemplateBudget();
@@ -89,10 +86,6 @@ export class StageRunner {
     this.steps = stages.reduce((sum, stage) => sum + estimateStageCost(stage), 0);
     this.labelsOnly = rowStages.every((stage) => stage.labelsOnly);
     this.#filters = filters;
-    this.#prefilters = [
-      ...findRequiredPairs(stages).map((pairs) => new MetadataPrefilter(pairs, names)),
-      ...createPrefilters(stages, names, options.search),
-    ];
     // Register the error labels before `pinAll`, because each stream's cache keeps their IDs.
     for (const name of ERROR_LABELS) names.id(name);
     this.row = new Row(
@@ -108,16 +101,12 @@ export class StageRunner {
   /**
    * Returns the rows that pass the block-level filters. The selection is valid until the next call.
    */
-  select(block: Block, { first, end }: RowRange, base: BaseLabels): Selection {
+  select(block: Block, { first, end }: RowRange): Selection {
     const selection = this.#selection;
     selection.fill(first, end);
     for (const { predicate, keepsMatches } of this.#filters) {
       if (selection.count === 0) break;
       selection.narrow(block, predicate, keepsMatches);
-    }
-    for (const prefilter of this.#prefilters) {
-      if (selection.count === 0) break;
-      prefilter.narrow(block, selection, base);
     }
     return selection;
   }

@@ -84,7 +84,7 @@ export class RowMatcher {
     // name ID.
     runner.trim();
     streamLabels.refresh();
-    const selection = runner.select(block, range, streamLabels);
+    const selection = runner.select(block, range);
     if (selection.count === 0) return;
     // If the result cannot depend on the individual row, evaluating one row is enough.
     const isUniform = runner.work.length === 0 || (runner.labelsOnly && !block.metadata);

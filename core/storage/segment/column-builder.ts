@@ -342,7 +342,7 @@ function writeValue(out: ByteWriter, { bytes, offsets, hashes }: Interner, id: n
   }
 }
 
-export function isAscii(bytes: Uint8Array, start: number, end: number): boolean {
+function isAscii(bytes: Uint8Array, start: number, end: number): boolean {
   for (let position = start; position < end; position++) if (bytes[position]! >= 0x80) return false;
   return true;
 }

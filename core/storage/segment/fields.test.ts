@@ -91,11 +91,11 @@ test("ambiguous, malformed and oversized lines get no shape", async () => {
   ];
   const logfmt = [
     "a.b=1 a_b=2",
-    "1a _1a=1",
+    "_1a=1 1a",
     "é=1 ü",
     'a="\\x"',
     "\ufffd=1",
-    "\ufffd a=1",
+    "é=1 \ufffd",
     times(1100, (key) => `k${key}=1`).join(" "),
   ];
   const { group } = await indexChunks([toEntries([...json, ...logfmt])]);

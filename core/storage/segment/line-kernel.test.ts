@@ -1,6 +1,6 @@
 /**
  * Tests that the index builders' WebAssembly tokenizers (kernels) give the same results as their
- * TypeScript fallbacks. Passing `null` as the kernel selects the TypeScript code.
+ * TypeScript fallbacks, and the fields of the stages. A kernel of `null` selects the fallbacks.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -10,13 +10,16 @@ import { blockOf } from "../../logql/stages/testing/blocks.ts";
 import type { Block } from "../../model/block.ts";
 import { Random } from "../../sim/random.ts";
 import { identityOrder, pickRows } from "../chunk/sort.ts";
+import { joinPlanes } from "./byte-planes.ts";
 import { findRowKeys, SCHEMES, type Scheme } from "./id-keys.ts";
 import { getLineKernel, LIST_ITEMS, type LineKernel } from "./line-kernel.ts";
 import { LineParser } from "./line-parser.ts";
+import { decodeShapes } from "./shapes.ts";
+import { compareFields } from "./testing/compare.ts";
 import { BASE62, HEX, LOWER, randomText, randomUuid, times } from "./testing/random-text.ts";
-import { toEntries } from "./testing/segments.ts";
+import { indexChunks, toEntries } from "./testing/segments.ts";
 
-/** Few keys, so that many lines have the same skeleton: the same text apart from their values. */
+/** Few keys, so that many lines have the same shape. */
 const KEYS = ["a", "a", "msg", "msg", "a.b", "a_b", "", "é", "\\u0061", "a_key_of_over_16_bytes"];
 const FRAGMENTS = [...'xyabf019 =-._:"{}[],\n\téſK', "\\n", '\\"', "\\\\", "\\u0041", "\\q", " k="];
 const LITERALS = ["1", "-2.5E+3", "1x", "null", "true", "false", "falsy", "[}]", "[{]", '[{},"]"]'];
@@ -46,7 +49,7 @@ function parse(blocks: readonly Block[], kernel: LineKernel | null) {
   const parsers = [new LineParser(kernel), new LineParser(kernel)];
   for (const [index, block] of blocks.entries())
     parsers[index % 2]!.parseRows(block, 0, block.rows);
-  return Promise.all(parsers.map((parser) => parser.pack(Number.POSITIVE_INFINITY, () => {})));
+  return parsers.map((parser) => parser.terms.pack(Number.POSITIVE_INFINITY));
 }
 
 function listKeys(scheme: Scheme, block: Block, kernel: LineKernel | null): string[] {
@@ -71,7 +74,11 @@ async function assertSameResults(
 ): Promise<void> {
   const kernel = getLineKernel();
   assert.ok(kernel !== null);
-  assert.deepEqual(await parse(blocks, kernel), await parse(blocks, null), message);
+  assert.deepEqual(parse(blocks, kernel), parse(blocks, null), message);
+  for (const { text, starts, ends, rows } of blocks) {
+    const entries = toEntries(times(rows, (row) => text.subarray(starts[row], ends[row])));
+    await compareFields((await indexChunks([entries])).group, entries);
+  }
   for (const block of blocks)
     for (const scheme of SCHEMES)
       assert.deepEqual(listKeys(scheme, block, kernel), listKeys(scheme, block, null), message);
@@ -97,18 +104,48 @@ test("the kernels handle the densest lines, lines beyond a window and a full cac
   await assertSameResults([blockOf(toEntries([...distinctTerms, ...dense, ...empty]))]);
 });
 
-test("only the first line with each skeleton reaches the TypeScript parsers", () => {
+test("keys in any order take two shapes, and each key reaches TypeScript once", () => {
+  const random = new Random(1);
   const parser = new LineParser();
   let calls = 0;
   for (const fields of [parser.json, parser.logfmt]) {
-    const addLine = fields.addLine.bind(fields);
-    fields.addLine = (...args) => {
+    const selectKey = fields.selectKey.bind(fields);
+    fields.selectKey = (bytes: Uint8Array, parent?: number) => {
       calls++;
-      addLine(...args);
+      return selectKey(bytes, parent);
     };
   }
-  const lines = times(50, (row) => [`{"a": {"b":${row}},"c":"\\n"}`, `a=${row} b="c ${row}"`]);
-  parser.parseRows(blockOf(toEntries(lines.flat())), 0, 100);
-  // Each of the two kinds of line has one skeleton for each parser.
-  assert.equal(calls, 4);
+  const keys = () => random.shuffle([..."abcdefgh"]);
+  const lines = times(500, (row) => [
+    `{"map":{${keys().map((key) => `"${key}":${row}`)}}}`,
+    keys()
+      .map((key) => `${key}=${row}`)
+      .join(" "),
+  ]);
+  parser.parseRows(blockOf(toEntries(lines.flat())), 0, 1000);
+  assert.equal(calls, 9 + 8);
+  for (const fields of [parser.json, parser.logfmt]) {
+    const parts = fields.shapes.encode();
+    const { codes, shapes } = decodeShapes<{ isUnordered?: boolean }>(parts, 1000);
+    // Besides those two, there are "no shape" and that of the other format's lines.
+    assert.equal(shapes.length, 4);
+    assert.ok(!codes.includes(0));
+    // Release 0.5.0 reads these planes, and must not take an unordered shape for an ordered one.
+    assert.deepEqual(
+      joinPlanes(parts, 1, 1000),
+      codes.map((code) => (shapes[code]!.isUnordered ? 0 : code)),
+    );
+  }
+});
+
+test("a stream that makes up sets of keys leaves shapes for regular lines", () => {
+  const random = new Random(1);
+  const varying = times(3000, () =>
+    times(100, (key) => (random.chance(0.5) ? `k${key}=1` : "")).join(" "),
+  );
+  const parser = new LineParser();
+  parser.parseRows(blockOf(toEntries([...varying, ...times(100, (row) => `a=${row}`)])), 0, 3100);
+  const { codes } = parser.logfmt.shapes.pack();
+  assert.equal(codes[2999], 0);
+  assert.ok(!codes.includes(0, 3003));
 });

@@ -1,14 +1,19 @@
 /**
  * Speeds up indexing by tokenizing log lines with WebAssembly SIMD functions (kernels), whose
- * source is core/lib/bytes/kernels/tokenize.as. The index builders produce the same bytes without
- * them.
+ * source is core/lib/bytes/kernels/tokenize.as. The index builders find the same terms and ID keys
+ * without them, but no fields.
  *
  * A builder copies a batch of lines (a window) into the kernels' memory with `loadRows`, calls
  * `tokenize` or `hashIds`, and reads the result from `words`, a view of that memory as 32-bit
  * integers. The exported constants describe the layout of the result.
  */
+
+import {
+  type KeySelector,
+  type ScannerModule,
+  startScanners,
+} from "../../lib/bytes/field-scanner.ts";
 import { TOKENIZE_WASM } from "../../lib/bytes/kernels.gen.ts";
-import { startKernel } from "../../lib/bytes/wasm-kernel.ts";
 import type { Block } from "../../model/block.ts";
 import { CLASSES, DIGIT, EQUALS, LETTER, NON_HEX, SPECIAL, TERM } from "./byte-classes.ts";
 import { MARKERS } from "./terms.ts";
@@ -24,25 +29,19 @@ export const LIST_ITEMS = 2;
  * the string's size in bytes and of its text.
  */
 export const ENTRY_SIZE = 1;
-export const ENTRY_TEXT = 3;
+export const ENTRY_TEXT = 2;
 
 /** The first word of a cache entry, until the builder has stored its ID there. */
 export const UNRESOLVED = -1;
-/**
- * A JSON or logfmt line is reported by the cache entry of its skeleton, which is the line without
- * its values, so that each skeleton is parsed only once. This value replaces the entry if the
- * kernel leaves the line to the TypeScript parser.
- */
-export const UNDECIDED = 0;
 
 /** A window ends at a larger gap between two lines, so that little other text is copied. */
 const MAX_GAP_BYTES = 1024;
-/** The memory before the text holds the byte sets, at this distance from each other. */
+/** The start of the memory holds the byte sets, at this distance from each other. */
 const BYTE_SET_BYTES = 32;
 
 interface KernelFunctions {
   classify(byteSet: number, bitmap: number, textEnd: number): void;
-  tokenizeRows(rows: number): void;
+  tokenizeRows(rows: number, jsonCaller: number, logfmtCaller: number): void;
   hashIds(rows: number, gram: number, stride: number): void;
   clearCache(): void;
 }
@@ -53,8 +52,8 @@ let sharedKernel: LineKernel | null | undefined;
 /** Returns this thread's instance. Its output is valid only until the next `await`. */
 export function getLineKernel(): LineKernel | null {
   if (sharedKernel === undefined) {
-    const exports = startKernel(TOKENIZE_WASM);
-    sharedKernel = exports === undefined ? null : new LineKernel(exports);
+    const module = startScanners(TOKENIZE_WASM);
+    sharedKernel = module === undefined ? null : new LineKernel(module);
   }
   return sharedKernel;
 }
@@ -68,12 +67,15 @@ export class LineKernel {
   readonly #layout: ReturnType<typeof readLayout>;
   /** The address of the byte set for each combination of byte classes. */
   readonly #byteSets = new Map<number, number>();
-  #cacheOwner: symbol | undefined;
+  readonly #module: ScannerModule;
+  #cacheOwner: number | undefined;
   /** The number of rows in the window, and the address at which its text ends. */
   #rows = 0;
   #textEnd = 0;
 
-  constructor(exports: WebAssembly.Exports) {
+  constructor(module: ScannerModule) {
+    const { exports } = module;
+    this.#module = module;
     const { buffer } = exports.memory as WebAssembly.Memory;
     this.words = new Int32Array(buffer);
     this.view = new DataView(buffer);
@@ -109,12 +111,13 @@ export class LineKernel {
   /**
    * Tokenizes the window, and returns the index of the first list. Each row has three lists:
    * - The entries of its terms. The tag is 1 if the line may have a byte of the class SPECIAL.
-   * - The start, end and form of each JSON member's value, in `view`. The tag is the skeleton's entry.
+   * - Its JSON members, whose values are in `view`. The tag is the scanner's outcome.
    * - The same for logfmt.
    *
-   * The cache holds the IDs of one builder, so it is cleared when `owner` changes.
+   * The cache holds the IDs of one builder, so it is cleared when the selectors change.
    */
-  tokenize(owner: symbol): number {
+  tokenize(json: KeySelector, logfmt: KeySelector): number {
+    const owner = json.callerId;
     const layout = this.#layout;
     if (owner !== this.#cacheOwner) this.#functions.clearCache();
     this.#cacheOwner = owner;
@@ -123,7 +126,9 @@ export class LineKernel {
     this.#classify(NON_HEX, layout.nonHexBits);
     this.#classify(EQUALS, layout.equalsBits);
     this.#classify(SPECIAL, layout.specialBits);
-    this.#functions.tokenizeRows(this.#rows);
+    this.#module.withSelectors(json, logfmt, () =>
+      this.#functions.tokenizeRows(this.#rows, json.callerId, logfmt.callerId),
+    );
     return layout.outputIndex;
   }
 

@@ -12,7 +12,7 @@ import { JsonShapes } from "./json-shapes.ts";
 import { getLineKernel, type LineKernel } from "./line-kernel.ts";
 import { LogfmtShapes } from "./logfmt-shapes.ts";
 import { type RowCopier, rowListsBytes } from "./row-lists.ts";
-import { FieldColumns, type ParsedFields, parsedFieldsBytes } from "./shapes.ts";
+import { FieldColumns, NO_SHAPE, type ParsedFields, parsedFieldsBytes } from "./shapes.ts";
 import { type ParsedTerms, TermIndexBuilder } from "./term-index-builder.ts";
 
 /** Awaited between steps of a few milliseconds, so that other work on the thread can run. */
@@ -42,9 +42,8 @@ export class LineParser {
   readonly terms = new TermIndexBuilder();
   readonly #copiers = new Map<ParsedLines, RowCopier[]>();
   readonly #kernel: LineKernel | null;
-  readonly #cacheOwner = Symbol("line parser");
 
-  /** Without a kernel, every line is parsed in TypeScript. */
+  /** Without a kernel, and beyond its window, a line gets its terms but no shapes. */
   constructor(kernel = getLineKernel()) {
     this.#kernel = kernel;
   }
@@ -60,7 +59,7 @@ export class LineParser {
     let row = first;
     while (row < end) {
       const loadedRows = this.#kernel?.loadRows(block, row, end) ?? 0;
-      if (loadedRows > 0) this.#parseWindow(block, view, row, row + loadedRows);
+      if (loadedRows > 0) this.#parseWindow(block, row, row + loadedRows);
       else this.#parseLine(block.text, view, block.starts[row]!, block.ends[row]!);
       row += Math.max(1, loadedRows);
     }
@@ -68,27 +67,21 @@ export class LineParser {
 
   #parseLine(text: Uint8Array, view: DataView, start: number, end: number): void {
     this.terms.addLine(text, view, start, end);
-    this.json.addLine(text, view, start, end);
-    this.logfmt.addLine(text, view, start, end);
+    this.json.shapes.endRow(NO_SHAPE, view);
+    this.logfmt.shapes.endRow(NO_SHAPE, view);
   }
 
   /** Appends the rows that are loaded into the kernel. */
-  #parseWindow({ text, starts, ends }: Block, view: DataView, first: number, end: number): void {
+  #parseWindow({ text, starts, ends }: Block, first: number, end: number): void {
     const kernel = this.#kernel!;
     const { terms, json, logfmt } = this;
-    let termList = kernel.tokenize(this.#cacheOwner);
+    let termList = kernel.tokenize(json, logfmt);
     for (let row = first; row < end; row++) {
       const jsonList = kernel.words[termList]!;
       const logfmtList = kernel.words[jsonList]!;
       terms.addTokenizedLine(kernel, termList, text, starts[row]!, ends[row]!);
-      if (!json.shapes.tryAddTokenizedRow(kernel, jsonList)) {
-        json.addLine(text, view, starts[row]!, ends[row]!);
-        json.shapes.resolveSkeleton(kernel, jsonList);
-      }
-      if (!logfmt.shapes.tryAddTokenizedRow(kernel, logfmtList)) {
-        logfmt.addLine(text, view, starts[row]!, ends[row]!);
-        logfmt.shapes.resolveSkeleton(kernel, logfmtList);
-      }
+      json.addRow(kernel, jsonList);
+      logfmt.addRow(kernel, logfmtList);
       termList = kernel.words[logfmtList]!;
     }
   }

@@ -28,13 +28,8 @@ import { literalKeys, pairKey, SCHEMES } from "./id-keys.ts";
 import { type ParsedLines, parsedLinesBytes } from "./line-parser.ts";
 import { type RowLists, rowListsBytes, rowsWithItem, seekList, ZoneIndex } from "./row-lists.ts";
 import { addRange, intersect, newBitmap, union } from "./row-set.ts";
-import {
-  type AnyShape,
-  expandShapes,
-  NO_SHAPE_CODE,
-  type ParsedFields,
-  parsedFieldsBytes,
-} from "./shapes.ts";
+import { NO_SHAPE_CODE } from "./shape-table.ts";
+import { type AnyShape, expandShapes, type ParsedFields, parsedFieldsBytes } from "./shapes.ts";
 import {
   findTermsContaining,
   hasMarker,

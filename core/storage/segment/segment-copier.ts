@@ -181,7 +181,7 @@ export class SegmentCopier {
     { fields: sections, rows }: GroupEntry,
   ): Promise<ParsedFields<Shape>> {
     const parts = await this.#readParts(section);
-    const stored = parseStoredShapes(parts);
+    const stored = parseStoredShapes(parts, rows);
     const fields = stored.fields as Shape["fields"];
     const unknown = unknownColumn(rows);
     const columns: (Column | undefined)[] = [];
@@ -191,9 +191,8 @@ export class SegmentCopier {
       else if (columnSection === null) columns.push(unknown);
       else columns.push(decodeColumn(await this.#readParts(columnSection), rows));
     }
-    const codes = joinPlanes(parts, 1, rows);
-    const values = listValuesByRow(codes, stored.shapes, columns);
-    return { ...stored, fields, codes, values, dictionaries: columns };
+    const values = listValuesByRow(stored.codes, stored.shapes, columns);
+    return { ...stored, fields, values, dictionaries: columns };
   }
 
   #readRaw(section: number): Uint8Array {

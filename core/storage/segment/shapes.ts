@@ -14,8 +14,6 @@ import type { Codes, Shapes } from "../../ports/chunk-index.ts";
 import { joinPlanes, splitPlanes } from "./byte-planes.ts";
 import { ColumnBuilder, ValueCopier, type ValueDictionary } from "./column-builder.ts";
 import { IntList } from "./int-list.ts";
-import { Interner } from "./interner.ts";
-import { LIST_ITEMS, LIST_TAG, type LineKernel, UNDECIDED, UNRESOLVED } from "./line-kernel.ts";
 import {
   listStart,
   packRowLists,
@@ -24,18 +22,16 @@ import {
   rowListsBytes,
   toCodes,
 } from "./row-lists.ts";
+import { NO_SHAPE_CODE, ShapeTable } from "./shape-table.ts";
 
 /** Limits per row group and parser. A line that would exceed one has no shape. */
 export const MAX_KEYS = 4096;
 export const MAX_KEY_BYTES = 256;
 const MAX_LINE_FIELDS = 1024;
-const MAX_TOTAL_FIELDS = 1 << 17;
 
 /** Fewer rows than this are too few to tell whether a field's values are unique. */
 const MIN_ROWS_TO_DROP_VALUES = 8192;
 
-/** The shape code of a row that has no shape. */
-export const NO_SHAPE_CODE = 0;
 /** What a parser passes to `endRow` in place of a variant if the line has no shape. */
 export const NO_SHAPE = -1;
 
@@ -69,6 +65,8 @@ interface StoredShapes {
    * `fields`.
    */
   readonly shapes: readonly (readonly number[])[];
+  /** The shapes whose rows have the fields in any order. */
+  readonly unorderedCodes?: readonly number[];
   /** Missing in older segments. */
   readonly columnsWithEmptyValues?: readonly number[];
 }
@@ -101,16 +99,13 @@ export class ShapesBuilder<Shape extends AnyShape> {
   readonly #variants: readonly Omit<Shape, "fields">[];
   readonly #fields: Shape["fields"][number][] = [];
   readonly #fieldColumns: (ColumnBuilder | undefined)[] = [];
-  readonly #shapes: number[][] = [];
-  readonly #interner = new Interner();
+  readonly #table = new ShapeTable();
   readonly #codes = new IntList();
-  #totalFields = 0;
   /**
    * The current line. `#currentShape` holds its variant in slot 0, followed by its field numbers.
    * For the field in slot i, `#values` holds the value's start, end and escape form from `3 * i`.
    */
   readonly #currentShape = new Uint16Array(1 + MAX_LINE_FIELDS);
-  readonly #currentShapeView = new DataView(this.#currentShape.buffer);
   readonly #values = new Int32Array(3 * (1 + MAX_LINE_FIELDS));
   #currentShapeLength = 1;
 
@@ -125,7 +120,7 @@ export class ShapesBuilder<Shape extends AnyShape> {
   }
 
   get isFull(): boolean {
-    return this.#totalFields >= MAX_TOTAL_FIELDS;
+    return this.#table.isFull;
   }
 
   defineField(field: Shape["fields"][number]): number {
@@ -149,49 +144,19 @@ export class ShapesBuilder<Shape extends AnyShape> {
 
   /** Finishes the current line and stores its values. */
   endRow(variant: number, text: DataView): void {
-    const code = variant === NO_SHAPE ? NO_SHAPE_CODE : this.#internShape(variant);
-    this.#addRow(code, text, this.#values, 3);
-    this.#currentShapeLength = 1;
-  }
-
-  /**
-   * Adds a row from the kernel's list of its values. Returns false if its shape is not known. The
-   * caller must then parse the line, and call `resolveSkeleton`.
-   */
-  tryAddTokenizedRow({ words, view }: LineKernel, list: number): boolean {
-    const entry = words[list + LIST_TAG]!;
-    if (entry === UNDECIDED || words[entry] === UNRESOLVED) return false;
-    this.#addRow(words[entry]!, view, words, list + LIST_ITEMS);
-    return true;
-  }
-
-  /** Records that lines with the skeleton of this list have the shape of the last row. */
-  resolveSkeleton({ words }: LineKernel, list: number): void {
-    const entry = words[list + LIST_TAG]!;
-    if (entry !== UNDECIDED) words[entry] = this.#codes.values[this.row - 1]!;
-  }
-
-  /** From index `first` on, `values` has the start, end and form of each field's value. */
-  #addRow(code: number, text: DataView, values: Int32Array, first: number): void {
     const { row } = this;
+    const shape = this.#currentShape;
+    const length = this.#currentShapeLength;
+    const values = this.#values;
+    this.#currentShapeLength = 1;
+    shape[0] = variant;
+    const code = variant === NO_SHAPE ? NO_SHAPE_CODE : this.#table.intern(shape, length, false, 1);
     this.#codes.push(code);
     if (code === NO_SHAPE_CODE) return;
-    const shape = this.#shapes[code - 1]!;
-    for (let slot = 1, index = first; slot < shape.length; slot++, index += 3) {
+    for (let slot = 1, index = 3; slot < length; slot++, index += 3) {
       const column = this.#fieldColumns[shape[slot]!];
       column?.add(row, column.intern(text, values[index]!, values[index + 1]!, values[index + 2]!));
     }
-  }
-
-  #internShape(variant: number): number {
-    this.#currentShape[0] = variant;
-    // The shape is interned as raw bytes, two per slot. Its code is its ID plus one, since 0 means
-    // no shape.
-    const id = this.#interner.intern(this.#currentShapeView, 0, 2 * this.#currentShapeLength, 0);
-    if (id < this.#shapes.length) return id + 1;
-    if (this.isFull) return NO_SHAPE_CODE;
-    this.#totalFields += this.#currentShapeLength;
-    return this.#shapes.push(Array.from(this.#currentShape.subarray(0, this.#currentShapeLength)));
   }
 
   /**
@@ -209,10 +174,22 @@ export class ShapesBuilder<Shape extends AnyShape> {
         sourceField,
         () => new ValueCopier(source.dictionaries[sourceField]!, column),
       );
+    const unordered = new Set(source.unorderedCodes);
+    const ownFields: (number | undefined)[] = source.fields.map(() => undefined);
+    let rowsByCode: Int32Array | undefined;
     const createShapeCopier = (sourceCode: number): ShapeCopier => {
       const [variant, ...sourceFields] = source.shapes[sourceCode - 1]!;
-      const fields = sourceFields.map((field) => internField(source.fields[field]!));
-      const code = fields.includes(-1) ? NO_SHAPE_CODE : this.#internFieldList(variant!, fields);
+      for (const field of sourceFields) ownFields[field] ??= internField(source.fields[field]!);
+      const fields = sourceFields.map((field) => ownFields[field]!);
+      if (fields.includes(-1)) return NO_SHAPE_COPIER;
+      if (this.isFull) rowsByCode ??= countCodes(source);
+      this.#currentShape.set([variant!, ...fields]);
+      const code = this.#table.intern(
+        this.#currentShape,
+        1 + fields.length,
+        unordered.has(sourceCode),
+        rowsByCode?.[sourceCode] ?? 1,
+      );
       if (code === NO_SHAPE_CODE) return NO_SHAPE_COPIER;
       const values = fields.map((field, slot) => {
         const column = this.#fieldColumns[field];
@@ -232,14 +209,6 @@ export class ShapesBuilder<Shape extends AnyShape> {
     };
   }
 
-  #internFieldList(variant: number, fields: readonly number[]): number {
-    this.#currentShape.set(fields, 1);
-    this.#currentShapeLength = 1 + fields.length;
-    const code = this.#internShape(variant);
-    this.#currentShapeLength = 1;
-    return code;
-  }
-
   #copyRow({ code, values }: ShapeCopier, valueCodes: Codes, start: number): void {
     const { row } = this;
     for (let slot = 0; slot < values.length; slot++)
@@ -255,8 +224,9 @@ export class ShapesBuilder<Shape extends AnyShape> {
     return {
       variants: this.#variants,
       fields: this.#fields,
-      shapes: this.#shapes,
+      shapes: this.#table.shapes,
       columnsWithEmptyValues: this.#listColumnsWithEmptyValues(),
+      unorderedCodes: this.#table.unorderedCodes,
       codes: toCodes(this.#codes.view()),
       values: this.#listValuesByRow(
         columns.map((column) => column?.codes),
@@ -271,7 +241,7 @@ export class ShapesBuilder<Shape extends AnyShape> {
     codesByField: readonly (Int32Array | undefined)[],
     fitsInBytes: boolean,
   ): RowLists {
-    const fieldsByShape = [[], ...this.#shapes.map((shape) => shape.slice(1))];
+    const fieldsByShape = [[], ...this.#table.shapes.map((shape) => shape.slice(1))];
     const shapeCodes = this.#codes.view();
     const total = shapeCodes.reduce((sum, code) => sum + fieldsByShape[code]!.length, 0);
     const items = fitsInBytes ? new Uint8Array(total) : new Uint16Array(total);
@@ -300,20 +270,41 @@ export class ShapesBuilder<Shape extends AnyShape> {
     const stored: StoredShapes = {
       variants: this.#variants,
       fields: this.#fields,
-      shapes: this.#shapes,
+      shapes: this.#table.shapes,
       columnsWithEmptyValues: this.#listColumnsWithEmptyValues(),
     };
-    return [utf8(JSON.stringify(stored)), ...splitPlanes(this.#codes.view())];
+    const codes = this.#codes.view();
+    const { unorderedCodes } = this.#table;
+    if (unorderedCodes.length === 0) return [utf8(JSON.stringify(stored)), ...splitPlanes(codes)];
+    // Releases up to 0.5.0 take every shape as ordered. They read only the first planes, in which
+    // the other rows have no shape.
+    const unordered = new Set(unorderedCodes);
+    return [
+      utf8(JSON.stringify({ ...stored, unorderedCodes })),
+      ...splitPlanes(codes.map((code) => (unordered.has(code) ? NO_SHAPE_CODE : code))),
+      ...splitPlanes(codes),
+    ];
   }
+}
+
+function countCodes({ shapes, codes }: ParsedFields<AnyShape>): Int32Array {
+  const counts = new Int32Array(1 + shapes.length);
+  for (const code of codes) counts[code]!++;
+  return counts;
 }
 
 /** The inverse of `ShapesBuilder.encode`. */
 export function decodeShapes<Shape>(parts: readonly Uint8Array[], rows: number): Shapes<Shape> {
-  return expandShapes(parseStoredShapes(parts), joinPlanes(parts, 1, rows));
+  const stored = parseStoredShapes(parts, rows);
+  return expandShapes(stored, stored.codes);
 }
 
-export function parseStoredShapes(parts: readonly Uint8Array[]): StoredShapes {
-  return JSON.parse(fromUtf8(parts[0]!));
+export function parseStoredShapes(
+  parts: readonly Uint8Array[],
+  rows: number,
+): StoredShapes & { readonly codes: Codes } {
+  const stored: StoredShapes = JSON.parse(fromUtf8(parts[0]!));
+  return { ...stored, codes: joinPlanes(parts, stored.unorderedCodes === undefined ? 1 : 5, rows) };
 }
 
 /** Turns the numeric descriptions of shapes into objects, indexed by shape code. */
@@ -323,6 +314,8 @@ export function expandShapes<Shape>(stored: StoredShapes, codes: Codes): Shapes<
     (list) =>
       ({ ...variants[list[0]!], fields: list.slice(1).map((field) => fields[field]) }) as Shape,
   );
+  for (const code of stored.unorderedCodes ?? [])
+    decoded[code - 1] = { ...decoded[code - 1]!, isUnordered: true };
   return { codes, shapes: [undefined, ...decoded], columnsWithEmptyValues };
 }
 

@@ -2,9 +2,9 @@
 // core/lib/regex/bytecode.ts, which describes the instructions. A line is left undecided if it takes
 // more steps than a multiple of its length, or if the match meets invalid UTF-8.
 import { byteAt, repeated } from "./lines";
-import { addSkeletonByte, addValue, endRow, startRow, startRows } from "./parsers";
+import { IRREGULAR, VALID } from "./members";
 import { ARGUMENT, STACK, STACK_END, UNDECIDED } from "./window";
-import { decodeRune, lineEnd, lineStart, sequenceSize } from "./window";
+import { decodeRune, lineEnd, lineStart, sequenceSize, setCell, setOutcome } from "./window";
 
 const MATCH = 0;
 const BYTE = 1;
@@ -45,18 +45,15 @@ const NOT_A_MEMBER = 0;
 const INVALID = -1;
 
 export function readRegexp(rows: i32, entry: i32, groups: i32): void {
-  startRows();
   for (let row = 0; row < rows; row++) {
     const start = lineStart(row);
-    const skeleton = startRow(row);
     // A group that does not take part in the match is empty.
     for (let slot = 0; slot < 2 * groups; slot++) store<i32>(slot << 2, start, STACK);
     const result = start > UNDECIDED ? match(entry, start, lineEnd(row), row) : GAVE_UP;
     const found = result == FOUND ? groups : 0;
     for (let group = 0; group < found; group++)
-      addValue(load<i32>(group << 3, STACK), load<i32>(group << 3, STACK + 4));
-    addSkeletonByte(found);
-    endRow(row, skeleton, result != GAVE_UP);
+      setCell(group, row, load<i32>(group << 3, STACK), load<i32>(group << 3, STACK + 4));
+    setOutcome(row, result == GAVE_UP ? IRREGULAR : VALID);
   }
 }
 

@@ -60,11 +60,6 @@ export function byteAt(at: i32): i32 {
 }
 
 @inline
-export function pair(low: i32, high: i32): i64 {
-  return (<i64>high << 32) | <i64>low;
-}
-
-@inline
 export function rowStart(row: i32): i32 {
   return load<i32>(row << 2, STARTS);
 }

@@ -5,10 +5,15 @@
 // Bytes are first classified into bitmaps, with one bit for each address, so that the end of a run
 // of letters or digits is found without a loop over its bytes. A function that finds an address
 // returns `end` if there is none.
+import { scanJson } from "./json";
+import { hashText, isSameText } from "./keys";
+import { byteAt } from "./lines";
+import { SCANNERS_END, scanLogfmt } from "./logfmt";
+import { MAX_MEMBERS, membersEnd, startMembers } from "./members";
 
 export const MAX_ROWS = 1024;
 export const MAX_TEXT_BYTES = 1 << 16;
-export const TEXT = 1024;
+export const TEXT = SCANNERS_END;
 /** Loads may run a little past the text. */
 const TEXT_END = TEXT + MAX_TEXT_BYTES + 128;
 export const BOUNDS = TEXT_END;
@@ -24,10 +29,8 @@ export const SPECIAL_BITS = EQUALS_BITS + BITMAP_BYTES;
 /** A 64-bit load from a bitmap has at least this many valid bits once it is shifted. */
 const BITS_PER_LOAD = 56;
 
-/** The skeleton of the current line, which is never longer than the line. */
-const SKELETON = SPECIAL_BITS + BITMAP_BYTES;
 /** A window produces less than four 32-bit words for each of its bytes. */
-export const OUTPUT = SKELETON + MAX_TEXT_BYTES + 16;
+export const OUTPUT = SPECIAL_BITS + BITMAP_BYTES;
 
 /** The string cache: a table with the latest entry for each hash, and the entries. */
 const SLOT_BITS = 14;
@@ -39,44 +42,15 @@ const ENTRIES = HEX_ENTRY + 4;
 const MAX_ENTRIES_BYTES = 256 << 10;
 /** An entry starts with the caller's ID. These are the offsets of its other members. */
 const ENTRY_SIZE = 4;
-const ENTRY_KIND = 8;
-const ENTRY_TEXT = 12;
+const ENTRY_TEXT = 8;
 const UNRESOLVED = -1;
-const UNDECIDED = 0;
-
-const TERM_KIND = 0;
-const JSON_KIND = 1;
-const LOGFMT_KIND = 2;
-
-/** The forms of a value, as in column-builder.ts. */
-const UNESCAPED = 1;
-const JSON_ESCAPES = 2;
-const LOGFMT_ESCAPES = 3;
 
 const SPACE = 0x20;
-const QUOTE = 0x22;
-const PLUS = 0x2b;
-const COMMA = 0x2c;
 const DASH = 0x2d;
-const DOT = 0x2e;
 const ZERO = 0x30;
-const COLON = 0x3a;
 const EQUALS = 0x3d;
-const OPEN_ARRAY = 0x5b;
-const BACKSLASH = 0x5c;
-const CLOSE_ARRAY = 0x5d;
-const LETTER_E = 0x65;
-const LETTER_N = 0x6e;
-const LETTER_T = 0x74;
-const OPEN_OBJECT = 0x7b;
-const CLOSE_OBJECT = 0x7d;
-/** `null`, `true` and `fals` as little-endian words. */
-const NULL_WORD = 0x6c6c756e;
-const TRUE_WORD = 0x65757274;
-const FALSE_WORD = 0x736c6166;
 
 let outputEnd = OUTPUT;
-let skeletonEnd = SKELETON;
 let entriesEnd = ENTRIES;
 /** Whether the current row has the hex marker, which is output only once. */
 let hasHexMarker = false;
@@ -102,7 +76,7 @@ export function classify(byteSet: i32, bitmap: i32, end: i32): void {
 }
 
 /** Outputs three lists for each row: its terms, its JSON fields and its logfmt fields. */
-export function tokenizeRows(rows: i32): void {
+export function tokenizeRows(rows: i32, jsonCaller: i32, logfmtCaller: i32): void {
   if (entriesEnd - ENTRIES > MAX_ENTRIES_BYTES) clearCache();
   outputEnd = OUTPUT;
   for (let row = 0; row < rows; row++) {
@@ -111,10 +85,10 @@ export function tokenizeRows(rows: i32): void {
     const terms = beginList();
     outputTerms(start, end);
     endList(terms, i32(nextSet(SPECIAL_BITS, start, end) < end));
-    const json = beginList();
-    endFields(json, JSON_KIND, scanJson(start, end));
-    const logfmt = beginList();
-    endFields(logfmt, LOGFMT_KIND, scanLogfmt(start, end));
+    const json = beginMembers();
+    endMembers(json, scanJson(start, end, jsonCaller, false));
+    const logfmt = beginMembers();
+    endMembers(logfmt, scanLogfmt(start, end, logfmtCaller, true));
   }
 }
 
@@ -198,7 +172,7 @@ function outputTerm(start: i32, end: i32, lineStart: i32, lineEnd: i32): void {
   const keptStart = start > lineStart ? skipHexWord(start, 1) : start;
   const keptEnd = end < lineEnd ? skipHexWord(end - 1, -1) + 1 : end;
   if (!hasHexMarker && keptEnd - keptStart < end - start) outputHexMarker();
-  output(findEntry(TERM_KIND, keptStart, keptEnd - keptStart) >> 2);
+  output(findEntry(keptStart, keptEnd - keptStart) >> 2);
 }
 
 @inline
@@ -221,184 +195,6 @@ function skipHexWord(edge: i32, step: i32): i32 {
   return isDigit(neighbor) || neighbor == DASH ? address : edge;
 }
 
-// JSON and logfmt. Each scanner writes the line's skeleton and outputs its values. It returns false
-// for anything unusual, which leaves the line to the TypeScript parser.
-
-function scanJson(start: i32, end: i32): bool {
-  if (start == end || byteAt(start) <= SPACE) return false;
-  // The first byte decides the shape of a line that is not an object.
-  appendSkeletonByte(byteAt(start));
-  if (byteAt(start) != OPEN_OBJECT) return true;
-  let depth = 1;
-  let position = skipSpaces(start + 1, end);
-  while (position < end) {
-    if (byteAt(position) == CLOSE_OBJECT) {
-      appendSkeletonByte(CLOSE_OBJECT);
-      if (--depth == 0) return true;
-      position = skipSeparator(position + 1, end);
-      continue;
-    }
-    const value = scanJsonKey(position, end);
-    if (value == end) return false;
-    if (byteAt(value) == OPEN_OBJECT) {
-      addMemberWithoutValue(OPEN_OBJECT);
-      depth++;
-      position = skipSpaces(value + 1, end);
-    } else position = skipSeparator(scanJsonValue(value, end), end);
-  }
-  return false;
-}
-
-/** Adds a key with its quotes to the skeleton, and finds the start of its value. */
-@inline
-function scanJsonKey(start: i32, end: i32): i32 {
-  const closing = nextQuoteOrBackslash(start + 1, end);
-  if (closing + 2 >= end || byteAt(start) != QUOTE) return end;
-  if (byteAt(closing) != QUOTE || byteAt(closing + 1) != COLON) return end;
-  appendSkeleton(start, closing + 1);
-  return skipSpaces(closing + 2, end);
-}
-
-/** Finds the next key or closing brace after a value. */
-@inline
-function skipSeparator(start: i32, end: i32): i32 {
-  if (start >= end) return end;
-  if (byteAt(start) == COMMA) return skipSpaces(start + 1, end);
-  return byteAt(start) == CLOSE_OBJECT ? start : end;
-}
-
-/** Outputs any value but an object. Returns its end, or at least `end` if it is unusual. */
-@inline
-function scanJsonValue(start: i32, end: i32): i32 {
-  const first = byteAt(start);
-  if (first == QUOTE) return scanString(start + 1, end, JSON_ESCAPES) + 1;
-  if (first == OPEN_ARRAY) {
-    addMemberWithoutValue(OPEN_ARRAY);
-    return arrayEnd(start, end);
-  }
-  const word = load<i32>(start);
-  if (word == NULL_WORD) {
-    addMemberWithoutValue(LETTER_N);
-    return start + 4;
-  }
-  let valueEnd = start;
-  if (isDigit(first) || first == DASH) {
-    while (valueEnd < end && isNumberByte(byteAt(valueEnd))) valueEnd++;
-  } else if (word == TRUE_WORD) valueEnd += 4;
-  else if (word == FALSE_WORD && byteAt(start + 4) == LETTER_E) valueEnd += 5;
-  else return end;
-  outputValue(start, valueEnd, UNESCAPED);
-  return valueEnd;
-}
-
-/** Objects, arrays and nulls have no column, so only their type matters. */
-@inline
-function addMemberWithoutValue(typeByte: i32): void {
-  appendSkeletonByte(typeByte);
-  outputValue(0, 0, 0);
-}
-
-/** An array with unbalanced braces is unusual, because they move the end of the enclosing object. */
-function arrayEnd(start: i32, end: i32): i32 {
-  let arrays = 0;
-  let objects = 0;
-  for (let address = start; address < end && objects >= 0; address++) {
-    const byte = byteAt(address);
-    if (byte == QUOTE) address = closingQuote(address + 1, end);
-    else if (byte == OPEN_OBJECT) objects++;
-    else if (byte == CLOSE_OBJECT) objects--;
-    else if (byte == OPEN_ARRAY) arrays++;
-    else if (byte == CLOSE_ARRAY && --arrays == 0) return objects == 0 ? address + 1 : end;
-  }
-  return end;
-}
-
-function scanLogfmt(start: i32, end: i32): bool {
-  // All lines without an equals sign share the empty skeleton.
-  if (nextSet(EQUALS_BITS, start, end) == end) return true;
-  let position = start;
-  while (position < end) {
-    if (byteAt(position) <= SPACE) {
-      position++;
-      continue;
-    }
-    const equals = logfmtTokenEnd(position, end);
-    if (equals == position || equals == end || byteAt(equals) != EQUALS) return false;
-    const value = equals + 1;
-    appendSkeleton(position, value);
-    if (value < end && byteAt(value) == QUOTE) {
-      position = scanString(value + 1, end, LOGFMT_ESCAPES) + 1;
-      if (position > end) return false;
-    } else {
-      position = logfmtTokenEnd(value, end);
-      if (position < end && byteAt(position) > SPACE) return false;
-      outputValue(value, position, UNESCAPED);
-    }
-  }
-  return true;
-}
-
-/** Outputs the content of a string, and returns its `closingQuote`. */
-@inline
-function scanString(start: i32, end: i32, escapedForm: i32): i32 {
-  const plainEnd = nextQuoteOrBackslash(start, end);
-  const isPlain = byteAt(plainEnd) == QUOTE;
-  const closing = isPlain ? plainEnd : closingQuote(plainEnd, end);
-  outputValue(start, closing, isPlain ? UNESCAPED : escapedForm);
-  return closing;
-}
-
-/** Finds the quote that ends a string. It gives up at an escape that might be invalid. */
-function closingQuote(start: i32, end: i32): i32 {
-  let address = nextQuoteOrBackslash(start, end);
-  while (address < end && byteAt(address) == BACKSLASH) {
-    const next = byteAt(address + 1);
-    if (next != QUOTE && next != BACKSLASH && next != LETTER_N && next != LETTER_T) return end;
-    address = nextQuoteOrBackslash(address + 2, end);
-  }
-  return address;
-}
-
-@inline
-function nextQuoteOrBackslash(start: i32, end: i32): i32 {
-  for (let address = start; address < end; address += 16) {
-    const bytes = v128.load(address);
-    const mask = i8x16.bitmask(v128.or(equalBytes(bytes, QUOTE), equalBytes(bytes, BACKSLASH)));
-    if (mask != 0) return min(address + ctz(mask), end);
-  }
-  return end;
-}
-
-/** Finds the next whitespace, quote or equals sign. */
-@inline
-function logfmtTokenEnd(start: i32, end: i32): i32 {
-  for (let address = start; address < end; address += 16) {
-    const bytes = v128.load(address);
-    const isSyntax = v128.or(equalBytes(bytes, QUOTE), equalBytes(bytes, EQUALS));
-    const mask = i8x16.bitmask(v128.or(isSyntax, i8x16.le_u(bytes, i8x16.splat(<i8>SPACE))));
-    if (mask != 0) return min(address + ctz(mask), end);
-  }
-  return end;
-}
-
-@inline
-function skipSpaces(start: i32, end: i32): i32 {
-  let address = start;
-  while (address < end && byteAt(address) == SPACE) address++;
-  return address;
-}
-
-@inline
-function appendSkeleton(start: i32, end: i32): void {
-  copyVectors(skeletonEnd, start, end - start);
-  skeletonEnd += end - start;
-}
-
-@inline
-function appendSkeletonByte(byte: i32): void {
-  store<u8>(skeletonEnd++, byte);
-}
-
 // The string cache.
 
 export function clearCache(): void {
@@ -407,40 +203,18 @@ export function clearCache(): void {
 }
 
 /** Returns the address of an entry for the text. After a collision, a text gets another entry. */
-function findEntry(kind: i32, start: i32, size: i32): i32 {
-  const slot = SLOTS + 4 * <i32>(hashText(start, size) >> (64 - SLOT_BITS));
+function findEntry(start: i32, size: i32): i32 {
+  const slot = SLOTS + 4 * <i32>(hashText(start, size, 0) >> (64 - SLOT_BITS));
   const cached = load<i32>(slot);
-  const isCandidate =
-    cached != 0 && load<i32>(cached, ENTRY_SIZE) == size && load<i32>(cached, ENTRY_KIND) == kind;
+  const isCandidate = cached != 0 && load<i32>(cached, ENTRY_SIZE) == size;
   if (isCandidate && isSameText(cached + ENTRY_TEXT, start, size)) return cached;
   const entry = entriesEnd;
   store<i32>(entry, UNRESOLVED);
   store<i32>(entry, size, ENTRY_SIZE);
-  store<i32>(entry, kind, ENTRY_KIND);
   copyVectors(entry + ENTRY_TEXT, start, size);
   entriesEnd += ENTRY_TEXT + ((size + 3) & ~3);
   store<i32>(slot, entry);
   return entry;
-}
-
-@inline
-function hashText(start: i32, size: i32): u64 {
-  const multiplier: u64 = 0x9e3779b97f4a7c15;
-  const tail = start + (size & ~7);
-  let hash: u64 = 0;
-  for (let address = start; address < tail; address += 8)
-    hash = rotl<u64>((hash ^ load<u64>(address)) * multiplier, 29);
-  const tailMask = (<u64>1 << (8 * (size & 7))) - 1;
-  return (hash ^ (load<u64>(tail) & tailMask)) * multiplier;
-}
-
-@inline
-function isSameText(left: i32, right: i32, size: i32): bool {
-  for (let offset = 0; offset < size; offset += 16) {
-    const mask = i8x16.bitmask(i8x16.ne(v128.load(left + offset), v128.load(right + offset)));
-    if (mask != 0) return offset + ctz(mask) >= size;
-  }
-  return true;
 }
 
 /** May write up to 15 bytes too many. */
@@ -458,13 +232,6 @@ function output(word: i32): void {
   outputEnd += 4;
 }
 
-@inline
-function outputValue(start: i32, end: i32, form: i32): void {
-  output(start);
-  output(end);
-  output(form);
-}
-
 /** Leaves room for the header of a list, and returns its address. */
 @inline
 function beginList(): i32 {
@@ -478,9 +245,17 @@ function endList(list: i32, tag: i32): void {
   store<i32>(list, tag, 4);
 }
 
-function endFields(list: i32, kind: i32, isDecided: bool): void {
-  endList(list, isDecided ? findEntry(kind, SKELETON, skeletonEnd - SKELETON) >> 2 : UNDECIDED);
-  skeletonEnd = SKELETON;
+@inline
+function beginMembers(): i32 {
+  const list = beginList();
+  startMembers(outputEnd, MAX_MEMBERS + 1);
+  return list;
+}
+
+@inline
+function endMembers(list: i32, outcome: i32): void {
+  outputEnd = membersEnd;
+  endList(list, outcome);
 }
 
 // Bitmaps and bytes.
@@ -520,16 +295,6 @@ function isSet(bitmap: i32, address: i32): bool {
 }
 
 @inline
-function equalBytes(bytes: v128, byte: i32): v128 {
-  return i8x16.eq(bytes, i8x16.splat(<i8>byte));
-}
-
-@inline
-function byteAt(address: i32): i32 {
-  return <i32>load<u8>(address);
-}
-
-@inline
 function isDigit(byte: i32): bool {
   return <u32>(byte - ZERO) < 10;
 }
@@ -537,9 +302,4 @@ function isDigit(byte: i32): bool {
 @inline
 function isHexLetter(byte: i32): bool {
   return <u32>((byte | 0x20) - 0x61) < 6;
-}
-
-@inline
-function isNumberByte(byte: i32): bool {
-  return isDigit(byte) || byte == DOT || byte == DASH || byte == PLUS || (byte | 0x20) == LETTER_E;
 }

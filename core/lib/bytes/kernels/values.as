@@ -1,15 +1,11 @@
-// Kernels that work on one value of each row: they select it, give it a dictionary code, or make it
-// the row's line.
+// Kernels that work on one column of cells: they give each value a dictionary code, or make it the
+// row's line.
 import { byteAt, equalBytes } from "./lines";
-import { ABSENT, ADDRESS_MASK, DISTINCT, ENDS, FIRST_VALUES } from "./window";
-import { HAS_NON_ASCII, HASH_TABLE, NEXT_ENDS, NEXT_STARTS, RANGES, SHAPES } from "./window";
-import { SLOTS, STARTS, UNDECIDED, allocateLine, commitLine, decodeRune, lineEnd } from "./window";
-import { lineStart, parseHex, sequenceSize, setRange, unescapeByte } from "./window";
+import { ADDRESS_MASK, HAS_NON_ASCII, parseHex, unescapeByte } from "./members";
+import { ABSENT, CODES, DISTINCT, ENDS, HASH_TABLE, NEXT_ENDS, NEXT_STARTS, OUTCOMES } from "./window";
+import { STARTS, UNDECIDED, allocateLine, cellAddress, commitLine, decodeRune } from "./window";
+import { lineEnd, lineStart, sequenceSize } from "./window";
 
-/** The entries of SLOTS that are not the number of a value. */
-const NO_VALUE = -1;
-const EMPTY_VALUE = -2;
-const WHOLE_LINE = -3;
 /** Past this many collisions a value gets another code, which keeps the time linear. */
 const MAX_PROBES = 32;
 
@@ -19,29 +15,24 @@ const SEMICOLON = 0x3b;
 const BACKSLASH = 0x5c;
 const LETTER_U = 0x75;
 
-/** Sets each row's range to the value that SLOTS names for its skeleton. */
-export function selectValues(rows: i32): void {
+/** Writes to CODES each cell's marker, or else the next code if it is empty, or the one after that. */
+export function markPresence(rows: i32, column: i32): void {
   for (let row = 0; row < rows; row++) {
-    const shape = <i32>load<u16>(row << 1, SHAPES);
-    const slot = load<i32>(shape << 2, SLOTS);
-    if (shape <= UNDECIDED) setRange(row, shape, 0);
-    else if (slot >= 0)
-      store<i64>(row << 3, load<i64>(load<i32>(row << 2, FIRST_VALUES) + 8 * slot), RANGES);
-    else if (slot == WHOLE_LINE) setRange(row, lineStart(row), lineEnd(row));
-    else if (slot == EMPTY_VALUE) setRange(row, lineStart(row), lineStart(row));
-    else setRange(row, slot == NO_VALUE ? ABSENT : UNDECIDED, 0);
+    const start = load<i32>(cellAddress(column, row));
+    const hasText = load<i32>(cellAddress(column, row), 4) != start;
+    store<u16>(row << 1, start <= UNDECIDED ? start : UNDECIDED + 1 + i32(hasText), CODES);
   }
 }
 
-/** Writes the code of each row's range to `codes`, and returns the number of codes. */
-export function internRanges(rows: i32, codes: i32): i32 {
+/** Writes the code of each cell to CODES, and returns the number of codes. */
+export function internCells(rows: i32, column: i32): i32 {
   const bits = 34 - clz(max(rows - 1, 1));
   memory.fill(HASH_TABLE, 0, 2 << bits);
   let count = UNDECIDED + 1;
   let code = ABSENT;
   for (let row = 0; row < rows; row++) {
-    const start = load<i32>(row << 3, RANGES);
-    const flaggedEnd = load<i32>(row << 3, RANGES + 4);
+    const start = load<i32>(cellAddress(column, row));
+    const flaggedEnd = load<i32>(cellAddress(column, row), 4);
     const size = (flaggedEnd & ADDRESS_MASK) - start;
     if (start <= UNDECIDED) code = start;
     else if (code <= UNDECIDED || !hasText(code, start, flaggedEnd)) {
@@ -59,7 +50,7 @@ export function internRanges(rows: i32, codes: i32): i32 {
         slot = (slot + 1) & ((1 << bits) - 1);
       }
     }
-    store<u16>(codes + (row << 1), code);
+    store<u16>(row << 1, code, CODES);
   }
   return count;
 }
@@ -110,11 +101,19 @@ function isCleanText(start: i32, end: i32): bool {
   return true;
 }
 
-/** Makes the unescaped range of each row its next line. The copies lie in row order. */
-export function deriveLines(rows: i32): void {
+/**
+ * Makes the unescaped cell of each row its next line. A row without one gets an empty line, unless it
+ * `keepsLine`. The copies lie in row order.
+ */
+export function deriveLines(rows: i32, column: i32, keepsLine: bool): void {
   for (let row = 0; row < rows; row++) {
-    const start = load<i32>(row << 3, RANGES);
-    const flaggedEnd = load<i32>(row << 3, RANGES + 4);
+    let start = load<i32>(cellAddress(column, row));
+    let flaggedEnd = load<i32>(cellAddress(column, row), 4);
+    if (byteAt(OUTCOMES + row) <= UNDECIDED) start = byteAt(OUTCOMES + row);
+    else if (start == ABSENT) {
+      start = lineStart(row);
+      flaggedEnd = keepsLine ? lineEnd(row) : start;
+    }
     const end = flaggedEnd & ADDRESS_MASK;
     let line = start <= UNDECIDED ? start : allocateLine(end - start);
     if (line > UNDECIDED) {

@@ -1,50 +1,43 @@
 // The memory layout that the kernels of extract.as share. A range is a pair of addresses. In place
 // of its start, it may have one of two markers, which are also its dictionary code.
+import { SCANNERS_END } from "./logfmt";
+import { IRREGULAR } from "./members";
 
 /** The row has no such value, or a filter has dropped it. */
 export const ABSENT = 0;
 /** The row is left to the TypeScript stages. */
 export const UNDECIDED = 1;
-/** Flags in the end of a range. */
-export const HAS_ESCAPES = 1 << 30;
-export const HAS_NON_ASCII = 1 << 29;
-export const ADDRESS_MASK = HAS_NON_ASCII - 1;
 
 export const MAX_ROWS = 4096;
+export const MAX_COLUMNS = 64;
 export const TEXT_BYTES = 1 << 19;
 /** Vector loads and stores may run this far past the end of a region. */
 const PADDING = 64;
 
-/** The memory before it belongs to lines.as. */
-export const ARGUMENT = 4096;
+export const ARGUMENT = SCANNERS_END;
 const ARGUMENT_BYTES = 1 << 16;
 /** The bounds of each row's current line, and of the line that will replace it. */
 export const STARTS = ARGUMENT + ARGUMENT_BYTES;
 export const ENDS = STARTS + 4 * MAX_ROWS;
 export const NEXT_STARTS = ENDS + 4 * MAX_ROWS;
 export const NEXT_ENDS = NEXT_STARTS + 4 * MAX_ROWS;
-/** One range for each row: the output of a parser or of `selectValues`. */
-export const RANGES = NEXT_ENDS + 4 * MAX_ROWS;
-/** For each row, the address of its first range in VALUES. */
-export const FIRST_VALUES = RANGES + 8 * MAX_ROWS;
-/** The 16-bit codes of the rows' skeletons, and of the values that were interned last. */
-export const SHAPES = FIRST_VALUES + 4 * MAX_ROWS;
-export const CODES = SHAPES + 2 * MAX_ROWS;
-/** By the code of a skeleton, the number of the value to select. */
-export const SLOTS = CODES + 2 * MAX_ROWS;
+/** A byte for each row: one of the markers, or the next numbers for the outcomes of the parser. */
+export const OUTCOMES = NEXT_ENDS + 4 * MAX_ROWS;
+/** The 16-bit codes of the values that were interned last. */
+export const CODES = OUTCOMES + MAX_ROWS;
 /** By code, the range of each distinct value. */
-export const DISTINCT = SLOTS + 4 * MAX_ROWS + PADDING;
+export const DISTINCT = CODES + 2 * MAX_ROWS + PADDING;
 export const HASH_TABLE = DISTINCT + 8 * MAX_ROWS + PADDING;
+/** A parser's scratch space for one line. */
 export const STACK = HASH_TABLE + 8 * MAX_ROWS;
 export const STACK_END = STACK + (1 << 16);
 export const TEXT = STACK_END + PADDING;
-/** A skeleton is at most two bytes longer than its line. */
-export const SKELETONS = TEXT + TEXT_BYTES + PADDING;
 /** Lines that were unescaped or decolorized. */
-export const DERIVED = SKELETONS + TEXT_BYTES + 2 * MAX_ROWS + PADDING;
+export const DERIVED = TEXT + TEXT_BYTES + PADDING;
 export const DERIVED_END = DERIVED + 2 * TEXT_BYTES;
-/** A value takes two bytes of text at least, and a pattern has at most 64. */
-export const VALUES = DERIVED_END + PADDING;
+/** For each column, one range for each row. The padding spreads a row's cells over the CPU's cache. */
+const CELLS = DERIVED_END + PADDING;
+const COLUMN_BYTES = 8 * MAX_ROWS + PADDING;
 
 let derivedEnd = DERIVED;
 
@@ -74,9 +67,24 @@ export function lineEnd(row: i32): i32 {
 }
 
 @inline
-export function setRange(row: i32, start: i32, end: i32): void {
-  store<i32>(row << 3, start, RANGES);
-  store<i32>(row << 3, end, RANGES + 4);
+export function setOutcome(row: i32, outcome: i32): void {
+  store<u8>(row, outcome == IRREGULAR ? min(lineStart(row), UNDECIDED) : UNDECIDED + 1 + outcome, OUTCOMES);
+}
+
+@inline
+export function cellAddress(column: i32, row: i32): i32 {
+  return CELLS + column * COLUMN_BYTES + (row << 3);
+}
+
+@inline
+export function setCell(column: i32, row: i32, start: i32, end: i32): void {
+  const cell = cellAddress(column, row);
+  store<i32>(cell, start);
+  store<i32>(cell, end, 4);
+}
+
+export function clearColumn(rows: i32, column: i32): void {
+  memory.fill(cellAddress(column, 0), 0, rows << 3);
 }
 
 /** Returns the size of the UTF-8 sequence that starts with a non-ASCII byte, or 0 if it is invalid. */
@@ -94,26 +102,4 @@ export function decodeRune(at: i32, size: i32): i32 {
   let rune = <i32>load<u8>(at) & (0xff >> (size + 1));
   for (let index = 1; index < size; index++) rune = (rune << 6) | (<i32>load<u8>(at + index) & 0x3f);
   return rune;
-}
-
-/** Returns the value of four hexadecimal digits, or -1. */
-export function parseHex(at: i32): i32 {
-  let unit = 0;
-  for (let index = 0; index < 4; index++) {
-    const byte = <i32>load<u8>(at + index);
-    if (<u32>(byte - 0x30) < 10) unit = 16 * unit + byte - 0x30;
-    else if (<u32>((byte | 0x20) - 0x61) < 6) unit = 16 * unit + (byte | 0x20) - 0x57;
-    else return -1;
-  }
-  return unit;
-}
-
-/** Returns the byte that a backslash and this one stand for in JSON, or 0. */
-@inline
-export function unescapeByte(byte: i32): i32 {
-  if (byte == 0x22 || byte == 0x5c || byte == 0x2f) return byte;
-  if (byte == 0x6e) return 0x0a;
-  if (byte == 0x74) return 0x09;
-  if (byte == 0x72) return 0x0d;
-  return byte == 0x62 ? 0x08 : byte == 0x66 ? 0x0c : 0;
 }

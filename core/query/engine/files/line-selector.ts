@@ -14,13 +14,14 @@ import { getAlternatives } from "../../../logql/stages/line-filter.ts";
 import { NameTable } from "../../../logql/stages/name-table.ts";
 import { compileNeedleSearch, type NeedleSearch } from "../../../logql/stages/needle-search.ts";
 import { logHints } from "../../../logql/stages/parser-hints.ts";
-import { compilePipeline, splitTail } from "../../../logql/stages/pipeline.ts";
+import { compilePipeline, type MarkDropped, splitTail } from "../../../logql/stages/pipeline.ts";
 import type { LokiStage } from "../../../logql/stages/reorder.ts";
 import { StageRunner } from "../../../logql/stages/stage-runner.ts";
 import { TRAITS } from "../../../logql/stages/traits.ts";
 import type { Block, StreamId } from "../../../model/block.ts";
 import type { Labels } from "../../../model/labels.ts";
 import type { ByteSearch } from "../../../ports/byte-search.ts";
+import { createRowFilter } from "../operators/text/block-pipeline.ts";
 import { hasName, labelUsage, readsError, usedFields } from "../plan/label-usage.ts";
 import type { LogConsumer } from "../plan/physical.ts";
 import { splitLineFilters } from "../plan/rewrite.ts";
@@ -44,6 +45,7 @@ export class LineSelector {
   readonly #prefilter: Prefilter | undefined;
   /** Runs the leading stages that need only the text, and extracts only the fields that they test. */
   readonly #runner: StageRunner;
+  readonly #markDropped: MarkDropped | undefined;
   /** Returns the needles of the label filters, which depend on a stream's label names. */
   readonly #compileLabelNeedles: (labels: Labels) => NeedleSearch | undefined;
   readonly #labelNeedles = new Map<string, NeedleSearch | undefined>();
@@ -66,10 +68,9 @@ export class LineSelector {
     this.#needles = findRarestNeedles(stages, search);
     this.#needlesDecide = stages.length === 1 && this.#needles?.isExact === true;
     this.#prefilter = compilePrefilter(searches, search);
-    // The field prefilters are faster for a single parser.
-    const hasRegexp = allStages.some(({ kind }) => kind === "regexp");
+    this.#markDropped = createRowFilter({ ...log, stages }, { search });
     this.#compileLabelNeedles = (labels) =>
-      hasRegexp && this.#prefilter === undefined
+      this.#prefilter === undefined
         ? compileLabelNeedles(labelPredicates, labels, search)
         : undefined;
   }
@@ -132,7 +133,11 @@ export class LineSelector {
     const base = this.#baseLabels;
     base.refresh();
     const block: Block = { rows: count, times: NO_TIMES, text, starts, ends };
-    const rows = runner.select(block, { first: 0, end: count }, base).view();
+    const selection = runner.select(block, { first: 0, end: count });
+    const markDropped = this.#markDropped;
+    if (markDropped)
+      selection.narrow(block, { mark: (...args) => markDropped(stream, ...args) }, false);
+    const rows = selection.view();
     return runner.work.length === 0 ? rows : rows.filter((row) => runner.process(block, row, base));
   }
 }

@@ -25,30 +25,17 @@ import {
   type TaskWorkers,
 } from "../exchange/tasks.ts";
 import {
-  ExtractedColumns,
   FILTER_FAILS,
   NOT_EXTRACTED,
+  type PackedColumns,
 } from "../operators/text/extracted-columns.ts";
-import {
-  type ExtractionStep,
-  isReadStep,
-  type ParseStep,
-  type ReadStep,
-} from "../operators/text/extractor.ts";
-import { SkeletonReader } from "../operators/text/skeletons.ts";
+import { type ExtractionStep, isReadStep, type ReadStep } from "../operators/text/extractor.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import type { GroupRuns } from "./batch-rows.ts";
+import { CachedColumns } from "./cached-columns.ts";
 import { getGroupId } from "./group-ids.ts";
 import { taskInputBytes } from "./prefetch.ts";
 import { estimateLineBytes, listParts, type ScanTarget } from "./scan-order.ts";
-
-export interface CachedColumns {
-  readonly columns: ExtractedColumns;
-  /** Set while a query adds rows. It never rejects. */
-  loading: Promise<void> | undefined;
-  /** Whether labels that no query needed have been extracted. */
-  hasOthers: boolean;
-}
 
 export interface ColumnCacheOptions {
   readonly region: CacheRegion<CachedColumns>;
@@ -64,7 +51,8 @@ export interface WantedRows extends GroupRuns {
 
 export interface FoundColumns {
   /** One element for each step that reads. Rows that could not be read are NOT_EXTRACTED. */
-  readonly columns: readonly ExtractedColumns[];
+  columns: readonly PackedColumns[];
+  readonly entries: readonly CachedColumns[];
   /** The number of rows whose text was read for it. */
   readRows: number;
 }
@@ -109,7 +97,6 @@ export class ColumnLoader {
   isFutile = false;
   readonly #steps: readonly ExtractionStep[];
   readonly #readSteps: readonly ReadStep[];
-  readonly #skeletons = new Map<ParseStep, SkeletonReader>();
   readonly #context: ScanContext;
   readonly #options: ColumnCacheOptions;
 
@@ -125,9 +112,9 @@ export class ColumnLoader {
     const { region } = this.#options;
     const entries = new Map<string, CachedColumns>();
     const entryLists = requests.map(({ group }) =>
-      this.#readSteps.map(({ kind, key }) => {
-        const name = `${getGroupId(group)} ${key}`;
-        return getOrInsert(entries, name, () => this.#getEntry(name, kind, group));
+      this.#readSteps.map((step) => {
+        const name = getEntryName(group, step);
+        return getOrInsert(entries, name, () => this.#getEntry(name, group));
       }),
     );
     // A query takes all its entries at once, so two never wait for each other.
@@ -137,13 +124,14 @@ export class ColumnLoader {
       signal?.throwIfAborted();
     }
     const found = entryLists.map((list) => ({
-      columns: list.map(({ columns }) => columns),
+      entries: list,
+      columns: this.#read(list),
       readRows: 0,
     }));
     const pieces = new Map<ScanTarget, Piece[]>();
     let keepsOthers = false;
     for (const [index, request] of requests.entries()) {
-      const states = this.#checkRows(request.rows, found[index]!.columns);
+      const states = this.#checkRows(request.rows, found[index]!);
       const list = entryLists[index]!;
       if (states.includes(LACKS_LABEL) && list.some(({ hasOthers }) => !hasOthers)) {
         keepsOthers = true;
@@ -160,50 +148,43 @@ export class ColumnLoader {
     } finally {
       for (const [name, entry] of entries) {
         entry.loading = undefined;
-        region.set(name, entry, 2 * name.length + entry.columns.bytes);
+        region.set(name, entry, 2 * name.length + entry.bytes);
       }
       resolve();
     }
+    for (const result of found)
+      if (result.readRows > 0) result.columns = this.#read(result.entries);
     return found;
   }
 
-  #getEntry(name: string, kind: ReadStep["kind"], { rows }: RowGroup): CachedColumns {
+  /** Returns what the cache has of a group, without reading any text. */
+  peek(group: RowGroup): PackedColumns[] | undefined {
+    const entries = this.#readSteps.map((step) =>
+      this.#options.region.get(getEntryName(group, step)),
+    );
+    return entries.every((entry) => entry !== undefined) ? this.#read(entries) : undefined;
+  }
+
+  #read(entries: readonly CachedColumns[]): PackedColumns[] {
+    return entries.map((entry, step) => entry.read(this.#readSteps[step]!.columns));
+  }
+
+  #getEntry(name: string, { rows }: RowGroup): CachedColumns {
     const { region } = this.#options;
     let entry = region.get(name);
     if (entry === undefined) {
-      entry = { columns: new ExtractedColumns(kind, rows), loading: undefined, hasOthers: false };
-      region.set(name, entry, 2 * name.length + entry.columns.bytes);
+      entry = new CachedColumns(rows);
+      region.set(name, entry, 2 * name.length + entry.bytes);
     }
     return entry;
   }
 
   /** Returns the state of each row. */
-  #checkRows(rows: Uint32Array, columns: readonly ExtractedColumns[]): Uint8Array {
+  #checkRows(rows: Uint32Array, { entries, columns }: FoundColumns): Uint8Array {
     const states = new Uint8Array(rows.length);
-    for (const [index, step] of this.#readSteps.entries()) {
-      const { skeletons, fields } = columns[index]!;
-      const stateByCode = new Uint8Array(skeletons.size);
-      stateByCode[NOT_EXTRACTED] = LACKS_ROW;
-      if (step.kind === "filter") stateByCode[FILTER_FAILS] = FILTERED_OUT;
-      markRows(rows, skeletons.codes, stateByCode, states);
-      if (step.kind === "filter") continue;
-      for (const [name, hasField] of this.#listFields(step, columns[index]!))
-        markMissingValues(rows, skeletons.codes, hasField, fields.get(name)?.codes, states);
-    }
+    for (const [step, { kind }] of this.#readSteps.entries())
+      markRows(rows, columns[step]!.outcomes, entries[step]!.outcomes, kind === "filter", states);
     return states;
-  }
-
-  /** Lists the columns that a step needs, each with a flag for the skeletons that have it. */
-  #listFields(step: ParseStep, { skeletons }: ExtractedColumns): Map<string, Uint8Array> {
-    const reader = getOrInsert(this.#skeletons, step, () => new SkeletonReader(step.format));
-    const needed = new Map<string, Uint8Array>();
-    for (let code = 0; code < skeletons.size; code++) {
-      const { labels = [], columns = [] } = reader.read(skeletons, code) ?? {};
-      for (const [slot, label] of labels.entries())
-        if (step.labels.includes(label))
-          getOrInsert(needed, columns[slot]!, () => new Uint8Array(skeletons.size))[code] = 1;
-    }
-    return needed;
   }
 
   async #extract(pieces: ReadonlyMap<ScanTarget, Piece[]>, keepsOthers: boolean): Promise<void> {
@@ -248,7 +229,7 @@ export class ColumnLoader {
       for (const { rows, found } of pieces) {
         if (columns !== undefined && isComplete[index]) {
           for (const [step, packed] of columns.entries())
-            found.columns[step]!.copyFrom(packed, first, rows);
+            found.entries[step]!.add(packed, this.#readSteps[step]!.columns, first, rows);
           found.readRows += rows.length;
         }
         first += rows.length;
@@ -261,27 +242,23 @@ function findLoading(entries: ReadonlyMap<string, CachedColumns>): Promise<void>
   return [...entries.values()].find(({ loading }) => loading !== undefined)?.loading;
 }
 
-function markRows(
-  rows: Uint32Array,
-  codes: Uint16Array,
-  stateByCode: Uint8Array,
-  states: Uint8Array,
-) {
-  for (let index = 0; index < rows.length; index++)
-    if (states[index] === COMPLETE) states[index] = stateByCode[codes[rows[index]!]!]!;
+function getEntryName(group: RowGroup, { key }: ReadStep): string {
+  return `${getGroupId(group)} ${key}`;
 }
 
-function markMissingValues(
+function markRows(
   rows: Uint32Array,
-  skeletons: Uint16Array,
-  hasField: Uint8Array,
-  codes: Uint16Array | undefined,
+  outcomes: Uint8Array,
+  cachedOutcomes: Uint8Array,
+  isFilter: boolean,
   states: Uint8Array,
 ): void {
   for (let index = 0; index < rows.length; index++) {
+    if (states[index] !== COMPLETE) continue;
     const row = rows[index]!;
-    if (states[index] !== COMPLETE || hasField[skeletons[row]!] === 0) continue;
-    if (codes === undefined || codes[row] === NOT_EXTRACTED) states[index] = LACKS_LABEL;
+    if (outcomes[row] === NOT_EXTRACTED)
+      states[index] = cachedOutcomes[row] === NOT_EXTRACTED ? LACKS_ROW : LACKS_LABEL;
+    else if (isFilter && outcomes[row] === FILTER_FAILS) states[index] = FILTERED_OUT;
   }
 }
 

@@ -12,9 +12,9 @@ import { hasRow, newBitmap, union } from "../../../storage/segment/row-set.ts";
 import type { BatchResult, ColumnBatch } from "../operators/columns/column-pipeline.ts";
 import { loadMetadata } from "../operators/columns/index-pipeline.ts";
 import {
-  type ExtractedColumns,
   FILTER_FAILS,
   FILTER_PASSES,
+  type PackedColumns,
 } from "../operators/text/extracted-columns.ts";
 import type { FilterStep } from "../operators/text/extractor.ts";
 import { createFilterStep, TextPipeline } from "../operators/text/text-pipeline.ts";
@@ -115,7 +115,7 @@ export class ExtractedScan {
     return { parts, wanted: { ...runs, ...selectNeeded(batch, needs, parts) } };
   }
 
-  async #applyFields(evaluation: Evaluation, columns: readonly ExtractedColumns[]): Promise<void> {
+  async #applyFields(evaluation: Evaluation, columns: readonly PackedColumns[]): Promise<void> {
     const { batch } = evaluation;
     const text = this.#text;
     const metadata = await loadMetadata(text.pipeline, batch, this.#context).catch((error) => {
@@ -178,11 +178,11 @@ function replaceUndecided(first: BatchResult, second: BatchResult): BatchResult 
 }
 
 /** Drops the rows that fail a filter, and makes those certain that pass all. */
-function applyFilters(evaluation: Evaluation, filters: readonly ExtractedColumns[]): void {
+function applyFilters(evaluation: Evaluation, filters: readonly PackedColumns[]): void {
   const { batch, match, result } = evaluation;
   const { rows } = batch;
   const { tuples, outcomes } = result;
-  const codes = filters.map(({ skeletons }) => skeletons.codes);
+  const codes = filters.map((filter) => filter.outcomes);
   const passed = newBitmap(batch.group.rows);
   for (let position = 0; position < rows.length; position++) {
     const row = rows[position]!;

@@ -36,7 +36,7 @@ import type { MetricScan } from "../plan/physical.ts";
 import { hasReusablePanes } from "../plan/reusable-panes.ts";
 import { treeKey } from "../plan/scans.ts";
 import type { ScanContext } from "../runtime/context.ts";
-import type { CachedColumns } from "./column-cache.ts";
+import type { CachedColumns } from "./cached-columns.ts";
 import { getGroupId } from "./group-ids.ts";
 import { RangeDigests } from "./range-digests.ts";
 import { clipSpan, estimateLineBytes, type OrderedSpan, type ScanBounds } from "./scan-order.ts";

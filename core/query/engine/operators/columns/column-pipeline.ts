@@ -79,6 +79,10 @@ export interface ColumnBatch extends StreamRows {
   readonly group: RowGroup;
 }
 
+/** Only templates need the clock. */
+export type ColumnContext = Pick<PipelineContext, "search"> &
+  Partial<Pick<PipelineContext, "clock">>;
+
 /** What the pipeline needs of a consumer. */
 export type ColumnConsumer = MetricConsumer | Pick<LogConsumer, "kind" | "log" | "usage">;
 
@@ -227,7 +231,7 @@ export class ColumnPipeline implements FieldReader {
   /** Throws BadRequest for an invalid stage. With a `textReason`, no row yields a sample. */
   constructor(
     consumer: ColumnConsumer,
-    context: PipelineContext,
+    context: ColumnContext,
     compileLineStage: CompileLineStage,
     textReason?: string,
   ) {
@@ -248,7 +252,7 @@ export class ColumnPipeline implements FieldReader {
     this.#runner = new StageRunner(new NameTable(), stages, hints, {
       search: context.search,
       substitute: this.#substitute,
-      now: () => context.clock.now(),
+      ...(context.clock && { now: () => context.clock!.now() }),
     });
     const { names } = this.#runner;
     const projection = createProjection(metric?.output, names);
@@ -352,6 +356,11 @@ export class ColumnPipeline implements FieldReader {
       positions.subarray(first, first + tuplesPerCheck).forEach(evaluate);
     }
     return { tuples, outcomes };
+  }
+
+  readCode(column: number): number {
+    const values = this.#columns.fields.get(column);
+    return values === undefined ? FIRST_VALUE : readCode(values, this.#row);
   }
 
   readField(column: number): string | undefined {
@@ -504,6 +513,8 @@ export class ColumnPipeline implements FieldReader {
   #appendValue(size: number, column: Column, row: number): number {
     const { text, offsets } = column;
     const code = readCode(column, row);
+    // No value is so long that its length byte has all bits set.
+    if (code === ABSENT) return this.#appendNumber(size, -1);
     if (size === UNCACHEABLE || code < FIRST_VALUE) return UNCACHEABLE;
     const end = offsets[code + 1]!;
     if (size + end - offsets[code]! >= MAX_CACHE_KEY_BYTES) return UNCACHEABLE;
@@ -591,7 +602,7 @@ function isSameOutcome(a: Outcome, b: Outcome): boolean {
 function printPlan(plan: ShapePlan | undefined, maxColumn = Infinity): string {
   if (plan === undefined) return "";
   if (plan.isDropped) return "dropped";
-  let text = `${plan.isLoose ? "loose" : "exact"} ${plan.lineColumn}`;
+  let text = `${plan.isLoose ? "loose" : "exact"} ${plan.isUnordered}`;
   for (const { id, column } of plan.fields) text += ` ${id}=${Math.min(column, maxColumn)}`;
   return plan.error === undefined ? text : `${text}:${plan.error}`;
 }

@@ -9,6 +9,7 @@
  * parsed.
  */
 
+import { ERROR } from "../../../../logql/stages/error-labels.ts";
 import { MAX_DEPTH } from "../../../../logql/stages/json.ts";
 import { JSON_ERROR, JSON_ERROR_DETAILS } from "../../../../logql/stages/json-scan.ts";
 import type { LabelBuilder } from "../../../../logql/stages/label-builder.ts";
@@ -20,10 +21,17 @@ import {
   parseLogfmtKey,
 } from "../../../../logql/stages/path-parser.ts";
 import { nestedLabelName, sanitizeName } from "../../../../logql/stages/sanitize.ts";
-import { ENTRY_KEY, NOT_AN_OBJECT_ERROR } from "../../../../logql/stages/unpack.ts";
+import { NOT_AN_OBJECT_ERROR } from "../../../../logql/stages/unpack.ts";
 import type { ParserStage } from "../../../../logql/syntax/ast-stages.ts";
-import type { JsonShape, LogfmtShape } from "../../../../ports/chunk-index.ts";
-import { hasName, type NameSet } from "../../plan/label-usage.ts";
+import { groupBy } from "../../../../model/maps.ts";
+import {
+  ABSENT,
+  type JsonField,
+  type JsonShape,
+  type LogfmtShape,
+  UNKNOWN,
+} from "../../../../ports/chunk-index.ts";
+import { hasName, type NameSet, sourceNames } from "../../plan/label-usage.ts";
 
 type JsonStage = Extract<ParserStage, { kind: "json" }>;
 type LogfmtStage = Extract<ParserStage, { kind: "logfmt" }>;
@@ -47,24 +55,28 @@ export interface ShapePlan {
   readonly error?: string | undefined;
   /** True if the logfmt line may also contain keys without values, or syntax errors. */
   readonly isLoose?: boolean;
-  /** For a stage that replaces the line with a label: the column that was taken for the line. */
-  readonly lineColumn?: number | undefined;
+  /** Set if the lines have the fields in any order. */
+  readonly isUnordered?: boolean;
+  /** Then also: the sets of columns that may set the same label, so that their order matters. */
+  readonly rivals?: readonly (readonly number[])[];
   /** Set if a line filter drops the rows. */
   readonly isDropped?: boolean;
 }
 
 /** The captures that `pattern` or `regexp` has found in a line, in their order. */
-export type CaptureShape = Pick<LogfmtShape, "fields">;
+type CaptureShape = Pick<LogfmtShape, "fields">;
 
-/** A JSON shape that may list the elements of arrays, like members of objects. */
-export interface PackedShape extends JsonShape<PathStep> {
-  /** The top-level members that are strings, which `unpack` reads. */
-  readonly strings: readonly { readonly key: string; readonly column: number }[];
-}
+/** The name of the field that has the line for `unpack`. No label has it. */
+export const ENTRY_COLUMN = "#entry";
+
+/** The top-level strings that `unpack` reads, starting with ENTRY_COLUMN. */
+type PackedShape = CaptureShape & Pick<JsonShape, "start" | "error">;
 
 /** Gives a parser access to the fields of the row being evaluated. */
 export interface FieldReader {
-  /** Undefined if the index lacks the value. */
+  /** ABSENT if the row lacks a field of its plan, which only extracted columns allow. */
+  readCode(column: number): number;
+  /** Undefined if the value is UNKNOWN, which becomes the reason why the row needs its text. */
   readField(column: number): string | undefined;
   /** Reports that a label takes its value from a column. */
   onAssigned(id: number, column: number): void;
@@ -101,19 +113,14 @@ export function createColumnParser(stage: ParserStage, context: ParserContext): 
         context,
       );
     case "unpack":
-      return createUnpackParser(context);
+      return createUnpackParser(stage, context);
     default:
-      return createCaptureParser(stage.kind, context);
+      return createCaptureParser(stage, context);
   }
 }
 
 export function isUsedLabel(name: string, { hints, required }: ParserContext): boolean {
   return hasName(required, name) && name !== "" && wantsName(hints, name);
-}
-
-/** Returns the name that `json` gives to the field with this path. */
-export function flattenPath(path: readonly PathStep[]): string {
-  return path.reduce<string>((prefix, key) => nestedLabelName(prefix, `${key}`), "");
 }
 
 function listUsedFields(
@@ -128,34 +135,100 @@ function listUsedFields(
   return used;
 }
 
-/**
- * Sets labels like a parser without arguments: the first value of a repeated name wins, and parsing
- * stops once all required labels are set.
- */
-function setLabelsFirstWins(
+function withOrder(
   plan: ShapePlan,
-  labels: LabelBuilder,
-  row: FieldReader,
-  { keepsEmpty = true, stopsEarly = true } = {},
-) {
-  for (const { id, column } of plan.fields) {
-    const value = row.readField(column);
-    if (value === undefined) return undefined;
-    if (value === "" && !keepsEmpty) continue;
-    const target = labels.resolveName(id);
-    if (!labels.isParsed(target)) row.onAssigned(target, column);
-    if (!labels.extractText(id, value)) return false;
-    if (stopsEarly && labels.isComplete) return true;
-  }
-  if (plan.error !== undefined) labels.fail(JSON_ERROR, plan.error);
-  return true;
+  isUnordered: boolean | undefined,
+  { names }: ParserContext,
+): ShapePlan {
+  if (!isUnordered || plan.fields.length < 2) return plan;
+  const groups = groupBy(plan.fields, ({ id }) => sourceNames(names.text(id)).at(-1));
+  const columns = Array.from(groups.values(), (group) => group.map(({ column }) => column));
+  return { ...plan, isUnordered, rivals: columns.filter(({ length }) => length > 1) };
+}
+
+function hasRivals({ rivals }: ShapePlan, row: FieldReader): boolean {
+  return (
+    rivals?.some(
+      (columns) => columns.filter((column) => row.readCode(column) !== ABSENT).length > 1,
+    ) === true
+  );
+}
+
+function countFields({ fields }: ShapePlan, row: FieldReader): number {
+  let count = 0;
+  for (let index = 0; index < fields.length; index++)
+    if (row.readCode(fields[index]!.column) !== ABSENT) count++;
+  return count;
+}
+
+/**
+ * Returns a function that sets labels like a parser without arguments: each must pass its early
+ * filter, and parsing stops once all required labels are set. If the order of a row's fields is not
+ * known, the row is decided only where every order gives the same result.
+ */
+function createLabelSetter(stage: ParserStage, { hints }: ParserContext): ColumnParser["apply"] {
+  const keepsEmpty = stage.kind !== "logfmt" || stage.keepEmpty;
+  const replaces = stage.kind === "unpack";
+  const stopsEarly = hints.stopsEarly && !replaces && stage.kind !== "regexp";
+  const earlyFilters = [...hints.getEarlyFilters(stage).values()];
+  const hasIpFilter = earlyFilters.some(({ kind }) => kind === "ip");
+  return (plan, labels, row) => {
+    const { fields } = plan;
+    let remaining = plan.isUnordered ? countFields(plan, row) : 0;
+    const isUnordered = remaining > 1;
+    if (isUnordered && (hasRivals(plan, row) || (stopsEarly && labels.isComplete)))
+      return undefined;
+    // `ip()` passes a row once another filter has failed on it, and a label that was dropped and
+    // parsed again counts twice, so that the parser may stop before the field that drops the row.
+    const isDropFinal = !isUnordered || !(hasIpFilter || (stopsEarly && labels.deleted.length > 0));
+    const { error } = labels;
+    let passes = true;
+    let unknownColumn: number | undefined;
+    for (let index = Number(replaces); index < fields.length; index++) {
+      const { id, column } = fields[index]!;
+      const code = row.readCode(column);
+      if (code === ABSENT) continue;
+      remaining--;
+      if (code === UNKNOWN) {
+        unknownColumn = column;
+        if (isUnordered) continue;
+        break;
+      }
+      const value = row.readField(column)!;
+      if (value === "" && !keepsEmpty) continue;
+      const target = labels.resolveName(id);
+      if (replaces || !labels.isParsed(target)) row.onAssigned(target, column);
+      if (!(replaces ? labels.replaceText(id, value) : labels.extractText(id, value))) {
+        // A filter on `__error__` sees what other filters have set so far.
+        if (isUnordered && labels.names.text(id) === ERROR) return undefined;
+        if (isDropFinal) return false;
+        passes = false;
+      }
+      if (!stopsEarly || !labels.isComplete) continue;
+      if (remaining > 0 || unknownColumn !== undefined) return undefined;
+      return isUnordered && labels.error !== error ? undefined : passes;
+    }
+    if (unknownColumn !== undefined) {
+      row.readField(unknownColumn);
+      return undefined;
+    }
+    // A row keeps the error of the first filter that fails on it.
+    if (isUnordered && labels.error !== error) return undefined;
+    if (plan.error !== undefined) labels.fail(JSON_ERROR, plan.error);
+    return passes;
+  };
 }
 
 /** Sets labels like a parser with explicit extractions: the last value of a repeated name wins. */
-function setLabelsLastWins(plan: ShapePlan, labels: LabelBuilder, row: FieldReader) {
+function setLabelsLastWins(
+  plan: ShapePlan,
+  labels: LabelBuilder,
+  row: FieldReader,
+  setsMissing = true,
+) {
   for (const { id, column } of plan.fields) {
-    if (column === MISSING_PATH) {
-      if (labels.get(id) === undefined) labels.set(id, "");
+    if (column === MISSING_PATH || row.readCode(column) === ABSENT) {
+      if (setsMissing && labels.get(id) === undefined) labels.set(id, "");
       continue;
     }
     const value = row.readField(column);
@@ -168,32 +241,44 @@ function setLabelsLastWins(plan: ShapePlan, labels: LabelBuilder, row: FieldRead
   return true;
 }
 
-/** The shapes of a row group outlive a query, so the names of their fields are built once. */
-const FLAT_SHAPES = new WeakMap<object, ReturnType<typeof flatten>>();
+/** The fields of a row group outlive a query, so their names are built once. */
+const FIELD_NAMES = new WeakMap<JsonField<PathStep>, string>();
 
-function flatten(fields: JsonShape<PathStep>["fields"]) {
-  return {
-    scalars: fields
-      .filter(({ type }) => type === "scalar")
-      .map(({ path, column }) => ({ name: flattenPath(path), column })),
-    hasArray: fields.some(({ type }) => type === "array"),
-    isTooDeep: fields.some(({ path }) => path.length >= MAX_DEPTH),
-  };
+/** Returns the name that `json` gives to a field. */
+function getFieldName(field: JsonField<PathStep>): string {
+  let name = FIELD_NAMES.get(field);
+  if (name === undefined) {
+    name = field.path.reduce<string>((prefix, key) => nestedLabelName(prefix, `${key}`), "");
+    FIELD_NAMES.set(field, name);
+  }
+  return name;
 }
 
 /** Implements `| json` without explicit extractions. */
 function createJsonParser(
-  { arrays }: JsonStage,
+  stage: JsonStage,
   context: ParserContext,
 ): ColumnParser<JsonShape<PathStep>> {
-  const plan = ({ start, fields, error }: JsonShape<PathStep>): ShapePlan | undefined => {
+  const plan = ({
+    start,
+    fields,
+    error,
+    isUnordered,
+  }: JsonShape<PathStep>): ShapePlan | undefined => {
     if (start !== "object") return { fields: [], error: JSON_ERROR_DETAILS.object };
-    if (!FLAT_SHAPES.has(fields)) FLAT_SHAPES.set(fields, flatten(fields));
-    const { scalars, hasArray, isTooDeep } = FLAT_SHAPES.get(fields)!;
-    if (isTooDeep || (arrays && hasArray)) return undefined;
-    return { fields: listUsedFields(scalars, context), error };
+    const used = [];
+    for (let index = 0; index < fields.length; index++) {
+      const field = fields[index]!;
+      if (field.path.length >= MAX_DEPTH || (stage.arrays && field.type === "array"))
+        return undefined;
+      if (field.type !== "scalar") continue;
+      const name = getFieldName(field);
+      if (isUsedLabel(name, context))
+        used.push({ id: context.names.id(name), column: field.column });
+    }
+    return withOrder({ fields: used, error }, isUnordered, context);
   };
-  return { plan, apply: setLabelsFirstWins };
+  return { plan, apply: createLabelSetter(stage, context) };
 }
 
 /** Implements `| json label="path"`. */
@@ -209,8 +294,12 @@ function createJsonPathParser(
     // Shapes record the errors of plain `json`. Path extraction is more lenient, so it needs the
     // text.
     if (shape.error !== undefined) return undefined;
+    if (shape.start === "array" && paths.some(({ steps }) => typeof steps[0] === "number"))
+      return undefined;
     const fields = [];
     for (const { name, steps } of paths) {
+      // An unused path matters only if it fails, and shapes vouch for all but the inside of arrays.
+      if (!hasName(required, name) && !entersArray(steps)) continue;
       const column = findPath(shape, steps);
       if (column === undefined) return undefined;
       if (hasName(required, name)) fields.push({ id: names.id(name), column });
@@ -220,18 +309,18 @@ function createJsonPathParser(
   return { plan, apply: setLabelsLastWins };
 }
 
+export function entersArray(steps: readonly PathStep[]): boolean {
+  return steps.some((step) => typeof step === "number");
+}
+
 /**
  * Returns the column of a JSON path, or MISSING_PATH or EMPTY_VALUE. Returns undefined if the text
  * is needed, because the path enters an array or ends at an array or object.
  */
-function findPath(
-  { start, fields }: JsonShape<PathStep>,
-  steps: readonly PathStep[],
-): number | undefined {
-  if (start === "array" && typeof steps[0] === "number") return undefined;
+function findPath({ fields }: JsonShape<PathStep>, steps: readonly PathStep[]): number | undefined {
   for (const { path, type, column } of fields) {
     // Consider only fields whose path is a prefix of the requested path, or equal to it.
-    if (!path.every((key, depth) => key === steps[depth])) continue;
+    if (path[0] !== steps[0] || !path.every((key, depth) => key === steps[depth])) continue;
     if (type === "array") return undefined;
     if (path.length < steps.length) continue;
     if (type === "object") return undefined;
@@ -241,19 +330,18 @@ function findPath(
 }
 
 /** Implements `| logfmt` without explicit extractions. */
-function createLogfmtParser(
-  { strict, keepEmpty }: LogfmtStage,
-  context: ParserContext,
-): ColumnParser<LogfmtShape> {
-  const plan = ({ fields, isLoose }: LogfmtShape): ShapePlan | undefined =>
-    isLoose && (strict || keepEmpty) ? undefined : { fields: listUsedFields(fields, context) };
+function createLogfmtParser(stage: LogfmtStage, context: ParserContext): ColumnParser<LogfmtShape> {
+  const setLabels = createLabelSetter(stage, context);
   return {
-    plan,
-    apply(shape, labels, row) {
+    plan({ fields, isLoose, isUnordered }) {
+      if (isLoose && (stage.strict || stage.keepEmpty)) return undefined;
+      return withOrder({ fields: listUsedFields(fields, context) }, isUnordered, context);
+    },
+    apply(plan, labels, row) {
       // If all required labels are already set, the text parser stops after one token. The shape
       // does not say which token that is, so the text is needed.
-      if (labels.isComplete && shape.fields.length > 0) return undefined;
-      return setLabelsFirstWins(shape, labels, row, { keepsEmpty: keepEmpty });
+      if (labels.isComplete && countFields(plan, row) > 0) return undefined;
+      return setLabels(plan, labels, row);
     },
   };
 }
@@ -270,25 +358,27 @@ function createLogfmtKeyParser(
     .filter((name) => hasName(required, name))
     .map((name) => names.id(name));
   const hasRenames = [...targets].some(([key, name]) => key !== name);
-  const plan = ({ fields: all, isLoose }: LogfmtShape): ShapePlan | undefined => {
+  const plan = ({ fields: all, isLoose, isUnordered }: LogfmtShape): ShapePlan | undefined => {
     const fields = all.flatMap(({ name: key, column }) => {
       const name = targets.get(key);
       return name !== undefined && hasName(required, name) ? [{ id: names.id(name), column }] : [];
     });
-    // A loose line may contain a key without a value, which could overwrite a renamed label with
-    // "".
-    if (isLoose && (strict || (hasRenames && fields.length > 0))) return undefined;
-    return targets.has("") ? undefined : { fields, isLoose };
+    if ((isLoose && strict) || targets.has("")) return undefined;
+    return withOrder({ fields, isLoose }, isUnordered, context);
   };
   return {
     plan,
     apply(shape, labels, row) {
+      // A loose line may contain a key without a value, which could overwrite a renamed label with
+      // "".
+      if (shape.isLoose && hasRenames && countFields(shape, row) > 0) return undefined;
+      if (hasRivals(shape, row)) return undefined;
       for (const id of ids) {
         if (labels.resolveName(id) === id) labels.set(id, "");
         // A key without a value would create the `_extracted` label, so the text is needed.
         else if (shape.isLoose) return undefined;
       }
-      return setLabelsLastWins(shape, labels, row);
+      return setLabelsLastWins(shape, labels, row, false);
     },
   };
 }
@@ -301,42 +391,29 @@ export function getLogfmtTargets({ extractions }: LogfmtStage): Map<string, stri
 }
 
 function createCaptureParser(
-  kind: "pattern" | "regexp",
+  stage: ParserStage,
   context: ParserContext,
 ): ColumnParser<CaptureShape> {
-  const options = { stopsEarly: kind === "pattern" };
   return {
-    plan: ({ fields }) => ({
-      fields: listUsedFields(fields, context),
-    }),
-    apply: (plan, labels, row) => setLabelsFirstWins(plan, labels, row, options),
+    plan: ({ fields }) => ({ fields: listUsedFields(fields, context) }),
+    apply: createLabelSetter(stage, context),
   };
 }
 
-function createUnpackParser(context: ParserContext): ColumnParser<PackedShape> {
+function createUnpackParser(stage: ParserStage, context: ParserContext): ColumnParser<PackedShape> {
+  const setLabels = createLabelSetter(stage, context);
   return {
-    plan(shape) {
-      if (shape.start !== "object" && shape.start !== "empty")
-        return { fields: [], error: NOT_AN_OBJECT_ERROR };
-      if (findPackedEntry(shape) === undefined) return { fields: [] };
-      const members = shape.strings.filter(({ key }) => key !== ENTRY_KEY);
-      const named = members.map(({ key, column }) => ({ name: sanitizeName(key), column }));
-      return { fields: listUsedFields(named, context) };
+    plan({ start, error, fields }) {
+      if (start !== "object")
+        return { fields: [], error: start === "empty" ? undefined : NOT_AN_OBJECT_ERROR };
+      if (error !== undefined) return undefined;
+      const all = fields.map(({ name, column }) => ({ id: context.names.id(name), column }));
+      return withOrder({ fields: all }, true, context);
     },
-    apply({ fields, error }, labels, row) {
-      if (error !== undefined) labels.fail(JSON_ERROR, error);
-      for (const { id, column } of fields) {
-        const value = row.readField(column);
-        if (value === undefined) return undefined;
-        row.onAssigned(labels.resolveName(id), column);
-        if (!labels.replaceText(id, value)) return false;
-      }
-      return true;
+    apply(plan, labels, row) {
+      const entry = plan.fields[0] && row.readCode(plan.fields[0].column);
+      // The labels apply only if there is an entry.
+      return entry === UNKNOWN ? undefined : entry === ABSENT || setLabels(plan, labels, row);
     },
   };
-}
-
-/** Returns the column of the line that `unpack` finds, if there is one. */
-export function findPackedEntry({ strings }: PackedShape): number | undefined {
-  return strings.findLast(({ key }) => key === ENTRY_KEY)?.column;
 }

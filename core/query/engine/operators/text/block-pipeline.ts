@@ -15,12 +15,11 @@ import type { LogExpr } from "../../../../logql/syntax/ast.ts";
 import type { Block, MetadataColumn, StreamId } from "../../../../model/block.ts";
 import { FAST_PATHS } from "../../../../model/fast-paths.ts";
 import { ABSENT, type Column, UNKNOWN } from "../../../../ports/chunk-index.ts";
-import { labelUsage } from "../../plan/label-usage.ts";
+import { labelUsage, readsError } from "../../plan/label-usage.ts";
 import { withoutRanking } from "../../plan/ranking.ts";
 import { splitLineFilters } from "../../plan/rewrite.ts";
 import { ONE_GROUP } from "../../plan/scans.ts";
-import type { PipelineContext } from "../../runtime/context.ts";
-import type { BatchResult, ColumnConsumer } from "../columns/column-pipeline.ts";
+import type { BatchResult, ColumnConsumer, ColumnContext } from "../columns/column-pipeline.ts";
 import { GrowingColumn } from "./extracted-columns.ts";
 import { Extractor, listPositions } from "./extractor.ts";
 import { TextPipeline } from "./text-pipeline.ts";
@@ -30,7 +29,7 @@ const TRIAL_ROWS = 4096;
 const MAX_EVALUATED_FRACTION = 0.7;
 
 /** Returns a filter for the rows of a log query, unless no stage after its line filters drops any. */
-export function createRowFilter(log: LogExpr, context: PipelineContext): MarkDropped | undefined {
+export function createRowFilter(log: LogExpr, context: ColumnContext): MarkDropped | undefined {
   const { rest } = splitLineFilters(splitTail(log.stages).stages);
   const stages = rest.slice(0, rest.findLastIndex(({ kind }) => TRAITS[kind].isFilter) + 1);
   if (stages.length === 0) return undefined;
@@ -46,7 +45,7 @@ export function createRowFilter(log: LogExpr, context: PipelineContext): MarkDro
 
 export class BlockPipeline {
   readonly #consumer: ColumnConsumer;
-  readonly #context: PipelineContext;
+  readonly #context: ColumnContext;
   /** Compiled for the first large batch, since many pipelines never see one. Null if it is no use. */
   #compiled:
     | { text: TextPipeline; extractor: Extractor; metadata: MetadataColumns }
@@ -55,7 +54,7 @@ export class BlockPipeline {
   #rows = 0;
   #evaluatedRows = 0;
 
-  constructor(consumer: ColumnConsumer, context: PipelineContext) {
+  constructor(consumer: ColumnConsumer, context: ColumnContext) {
     this.#consumer = consumer.kind === "metric" ? withoutRanking(consumer) : consumer;
     this.#context = context;
   }
@@ -74,7 +73,13 @@ export class BlockPipeline {
     const columns = extractor.createColumns(rows.length);
     if (columns.length > 0) extractor.extract([{ block, rows }], columns, 0);
     const batch = { rows: listPositions(rows.length), streams: [stream], bounds: [0, rows.length] };
-    const result = runStepsSync(text.evaluate(batch, columns, metadata.read(block.metadata, rows)));
+    const result = runStepsSync(
+      text.evaluate(
+        batch,
+        columns.map((step) => step.pack()),
+        metadata.read(block.metadata, rows),
+      ),
+    );
     this.#rows += rows.length;
     this.#evaluatedRows += result === undefined ? rows.length : countEvaluations(result);
     if (this.#rows > TRIAL_ROWS && this.#evaluatedRows > MAX_EVALUATED_FRACTION * this.#rows)
@@ -89,7 +94,11 @@ export class BlockPipeline {
     const { fixedOutcome, metadataNames } = text.pipeline;
     if (fixedOutcome !== undefined || metadataNames === "all") return null;
     if (metadataNames.length > FAST_PATHS.columns.thresholds.maxColumns) return null;
-    const extractor = new Extractor(kernel, text.steps, this.#context.search);
+    const consumer = this.#consumer;
+    // A log query only drops rows here, and an error drops none by itself.
+    const ignoresErrors = consumer.kind === "log" && !consumer.log.stages.some(readsError);
+    const steps = text.steps.map((step) => ({ ...step, ignoresErrors }));
+    const extractor = new Extractor(kernel, steps, this.#context.search);
     return { text, extractor, metadata: new MetadataColumns(metadataNames) };
   }
 }

@@ -15,62 +15,47 @@ export const FILTER_FAILS = FIRST_VALUE;
 export const FILTER_PASSES = FIRST_VALUE + 1;
 
 const MAX_CODES = 1 << 16;
-/** Rows with further skeletons are left to the stages. */
-const MAX_SKELETONS = 1024;
 const COLUMN_OVERHEAD_BYTES = 1024;
-const FILTER_RESULTS = toDataView(Uint8Array.of(0, 1));
 const NO_BYTES = toDataView(new Uint8Array(0));
+
+/** Ends the name of a column that tells only whether a field is absent, empty or set. */
+export const PRESENCE_SUFFIX = "?";
 
 /** The columns as plain data, which can be sent between threads. */
 export interface PackedColumns {
-  readonly skeletons: Column;
+  /** For each row: FIRST_VALUE plus the parser's outcome, a filter's result, or else UNKNOWN. */
+  readonly outcomes: Uint8Array;
+  /** A field that no row has may lack its column. */
   readonly fields: ReadonlyMap<string, Column>;
+  /** If set, the values of all other fields were extracted, whether they were wanted or not. */
+  readonly omitted?: ReadonlySet<string> | undefined;
 }
 
 export class ExtractedColumns {
-  /** The skeleton of each row, or the result of a line filter. UNKNOWN for an undecided row. */
-  readonly skeletons: GrowingColumn;
-  /** By the column names of skeletons.ts. */
+  readonly outcomes: Uint8Array;
   readonly fields = new Map<string, GrowingColumn>();
+  omitted: ReadonlySet<string> | undefined;
 
-  constructor(kind: "parse" | "filter", rows: number) {
-    this.skeletons = new GrowingColumn(rows, MAX_SKELETONS);
-    // The two results get their codes in this order.
-    if (kind === "filter")
-      for (const result of [0, 1]) this.skeletons.intern(FILTER_RESULTS, result, result + 1);
-  }
-
-  get bytes(): number {
-    let bytes = this.skeletons.bytes;
-    for (const column of this.fields.values()) bytes += column.bytes;
-    return bytes;
+  constructor(rows: number) {
+    this.outcomes = new Uint8Array(rows);
   }
 
   getField(name: string): GrowingColumn {
-    const rows = this.skeletons.codes.length;
-    return getOrInsert(this.fields, name, () => new GrowingColumn(rows));
-  }
-
-  /** Takes over the values of packed rows, from `first` on, as those of `rows`. */
-  copyFrom({ skeletons, fields }: PackedColumns, first: number, rows: Uint32Array): void {
-    this.skeletons.copyFrom(skeletons, first, rows);
-    for (const [name, column] of fields) this.getField(name).copyFrom(column, first, rows);
+    return getOrInsert(this.fields, name, () => new GrowingColumn(this.outcomes.length));
   }
 
   pack(): PackedColumns {
     const fields = new Map([...this.fields].map(([name, column]) => [name, column.snapshot()]));
-    return { skeletons: this.skeletons.snapshot(), fields };
+    return { outcomes: this.outcomes, fields, omitted: this.omitted };
   }
 }
 
 export class GrowingColumn {
   readonly codes: Uint16Array;
   readonly #values = new Interner();
-  readonly #maxCodes: number;
 
-  constructor(rows: number, maxCodes = MAX_CODES) {
+  constructor(rows: number) {
     this.codes = new Uint16Array(rows);
-    this.#maxCodes = maxCodes;
     // The reserved codes take the first IDs, under tags that no value has.
     for (let code = 0; code < FIRST_VALUE; code++) this.#values.intern(NO_BYTES, 0, 0, 1 + code);
   }
@@ -81,20 +66,10 @@ export class GrowingColumn {
     return COLUMN_OVERHEAD_BYTES + this.codes.byteLength + bytes.length + 4 * hashes.byteLength;
   }
 
-  /** The number of codes. */
-  get size(): number {
-    return this.#values.count;
-  }
-
   /** Returns the code of a value, or UNKNOWN if the dictionary is full. */
   intern(text: DataView, start: number, end: number): number {
     const values = this.#values;
-    return values.count < this.#maxCodes ? values.intern(text, start, end, 0) : UNKNOWN;
-  }
-
-  getValue(code: number): Uint8Array {
-    const { bytes, offsets } = this.#values;
-    return bytes.subarray(offsets[code], offsets[code + 1]);
+    return values.count < MAX_CODES ? values.intern(text, start, end, 0) : UNKNOWN;
   }
 
   /** Returns the column as it is now. */

@@ -12,47 +12,48 @@
 import { toDataView } from "../../../../lib/bytes/copy.ts";
 import {
   ABSENT_ROW,
-  ADDRESS_MASK,
   type ExtractKernel,
-  HAS_ESCAPES,
-  SELECTION,
+  MAX_COLUMNS,
   UNDECIDED_ROW,
   type WindowCodes,
 } from "../../../../lib/bytes/extract-kernel.ts";
+import { ADDRESS_MASK, HAS_ESCAPES } from "../../../../lib/bytes/field-scanner.ts";
 import { utf8 } from "../../../../lib/bytes/text.ts";
 import { decodeText, sanitizeText } from "../../../../logql/stages/decode-text.ts";
 import { unescapeText } from "../../../../logql/stages/json-unescape.ts";
 import { compileLineFilter, type LineFilter } from "../../../../logql/stages/line-filter.ts";
+import { PLACEHOLDER_VALUE } from "../../../../logql/stages/stream-classes.ts";
 import type { LineFilterStage } from "../../../../logql/syntax/ast-stages.ts";
 import type { Block } from "../../../../model/block.ts";
 import type { ByteSearch } from "../../../../ports/byte-search.ts";
 import { FIRST_VALUE, UNKNOWN } from "../../../../ports/chunk-index.ts";
-import { findPackedEntry, type PackedShape } from "../columns/parsers.ts";
 import {
   ExtractedColumns,
   FILTER_FAILS,
   FILTER_PASSES,
   type GrowingColumn,
+  PRESENCE_SUFFIX,
 } from "./extracted-columns.ts";
-import { compileKernelParser } from "./kernel-parsers.ts";
-import { type LineFormat, MAX_SKELETON_BYTES, type Skeleton, SkeletonReader } from "./skeletons.ts";
+import {
+  compileKernelParser,
+  type LineFormat,
+  type ParserOptions,
+  type WindowParser,
+} from "./kernel-parsers.ts";
 
-/** `skip-empty` leaves the rows whose line is empty to the stages. */
-export type ExtractionStep = ReadStep | { readonly kind: "replace" | "decolorize" | "skip-empty" };
+export type ExtractionStep = ReadStep | { readonly kind: "replace" | "decolorize" };
 
 /** A step that yields columns. Equal keys mean equal columns for the same stored lines. */
 export type ReadStep = ParseStep | FilterStep;
 
-export interface ParseStep {
+export interface ParseStep extends ParserOptions {
   readonly kind: "parse";
   readonly key: string;
   readonly format: LineFormat;
-  /** The labels whose values are needed. */
-  readonly labels: readonly string[];
-  /** Whether to keep the other values too, as far as they repeat. */
-  readonly keepsOthers?: boolean;
-  /** The column whose value the next `replace` step makes the line, or that of `unpack`. */
-  readonly nextLine?: { readonly column: string } | "entry";
+  /** The names of the fields that are needed, with PRESENCE_SUFFIX if their values are not. */
+  readonly columns: readonly string[];
+  /** The one of these fields whose value the next `replace` step makes the line. */
+  readonly nextLine?: string;
 }
 
 /** Later steps skip the rows that fail the filter. */
@@ -60,6 +61,7 @@ export interface FilterStep {
   readonly kind: "filter";
   readonly key: string;
   readonly stage: LineFilterStage;
+  readonly columns: readonly [];
 }
 
 /** Rows of a block, ascending. */
@@ -72,11 +74,11 @@ export interface Lines {
 const MIN_SAMPLE_ROWS = 64;
 /** The stages handle long values that hardly repeat faster than a dictionary does. */
 const MAX_DISTINCT_BYTES_PER_ROW = 64;
-const MAX_SKELETONS_PER_ROW = 1 / 4;
 /** The limits on the columns that no query has asked for yet. */
 const MAX_OTHER_COLUMNS = 32;
 const MAX_OTHER_VALUES_PER_ROW = 1 / 8;
 
+const PLACEHOLDER = toDataView(utf8(PLACEHOLDER_VALUE));
 const NO_TIMES = new BigInt64Array(0);
 
 let positions = new Uint32Array(0);
@@ -95,7 +97,7 @@ export function isReadStep(step: ExtractionStep): step is ReadStep {
 type StepRunner = (columns: ExtractedColumns, firstRow: number) => boolean;
 
 export class Extractor {
-  /** The rows of the windows in which most rows got no skeleton, or a needed label no values. */
+  /** The rows of the windows in which most rows got no outcome, or a needed label no values. */
   undecidedRows = 0;
   readonly #kernel: ExtractKernel;
   readonly #steps: readonly ExtractionStep[];
@@ -107,14 +109,13 @@ export class Extractor {
     this.#runners = steps.filter(isReadStep).map((step): StepRunner => {
       if (step.kind === "parse") return new ParseRunner(kernel, step).run;
       const filter = compileLineFilter(step.stage, search);
-      return (columns, firstRow) =>
-        runFilter(kernel, filter, columns.skeletons.codes.subarray(firstRow));
+      return (columns, firstRow) => runFilter(kernel, filter, columns.outcomes.subarray(firstRow));
     });
   }
 
   /** Creates empty columns for each step that reads. */
   createColumns(rows: number): ExtractedColumns[] {
-    return this.#steps.filter(isReadStep).map(({ kind }) => new ExtractedColumns(kind, rows));
+    return this.#steps.filter(isReadStep).map(() => new ExtractedColumns(rows));
   }
 
   /** Extracts the lines into consecutive rows of the columns, from `firstRow` on. */
@@ -143,19 +144,13 @@ export class Extractor {
     for (const { kind } of this.#steps) {
       if (kind === "replace") functions.useDerivedLines(rows);
       else if (kind === "decolorize") functions.decolorize(rows);
-      else if (kind === "skip-empty") skipEmptyLines(this.#kernel);
       else if (!this.#runners[index]!(columns[index++]!, firstRow)) isDecided = false;
     }
     if (!isDecided) this.undecidedRows += rows;
   }
 }
 
-function skipEmptyLines({ starts, ends, rows }: ExtractKernel): void {
-  for (let row = 0; row < rows; row++)
-    if (starts[row] === ends[row] && starts[row] !== ABSENT_ROW) starts[row] = UNDECIDED_ROW;
-}
-
-function runFilter(kernel: ExtractKernel, filter: LineFilter, codes: Uint16Array): true {
+function runFilter(kernel: ExtractKernel, filter: LineFilter, codes: Uint8Array): true {
   const { text, starts, ends } = kernel;
   const allRows = new Uint32Array(kernel.rows);
   let count = 0;
@@ -178,69 +173,55 @@ function runFilter(kernel: ExtractKernel, filter: LineFilter, codes: Uint16Array
 class ParseRunner {
   readonly #kernel: ExtractKernel;
   readonly #step: ParseStep;
-  readonly #labels: ReadonlySet<string>;
-  readonly #parse: (kernel: ExtractKernel) => void;
-  readonly #skeletons: SkeletonReader;
-  /** The columns that were not asked for, and turned out to have many values. */
-  readonly #skippedColumns = new Set<string>();
+  readonly #parser: WindowParser;
 
   constructor(kernel: ExtractKernel, step: ParseStep) {
     this.#kernel = kernel;
     this.#step = step;
-    this.#labels = new Set(step.labels);
-    this.#parse = compileKernelParser(step.format)!;
-    this.#skeletons = new SkeletonReader(step.format);
+    const fields = step.columns.map((name) =>
+      name.endsWith(PRESENCE_SUFFIX) ? name.slice(0, -1) : name,
+    );
+    this.#parser = compileKernelParser(step.format, fields, step)!;
   }
 
   readonly run: StepRunner = (columns, firstRow) => {
     const kernel = this.#kernel;
-    const { nextLine, keepsOthers } = this.#step;
-    this.#parse(kernel);
-    const skeletons = this.#storeSkeletons(columns.skeletons, firstRow);
-    const codes = columns.skeletons.codes.subarray(firstRow, firstRow + kernel.rows);
+    const { functions, rows } = kernel;
+    const { nextLine, format, columns: wanted } = this.#step;
+    const { parse, columns: found } = this.#parser;
+    const usedColumns = found.omitted === undefined ? found.names.length : MAX_COLUMNS;
+    for (let column = 0; column < usedColumns; column++) functions.clearColumn(rows, column);
+    parse(kernel);
+    const { outcomes } = kernel;
+    columns.outcomes.set(outcomes, firstRow);
+    columns.omitted = found.omitted;
     let isDecided =
-      !codes.includes(UNKNOWN) ||
-      2 * codes.filter((code) => code === UNKNOWN).length < codes.length;
-    const labelByColumn = new Map<string, string>();
-    for (const { labels, columns: names } of skeletons.filter((skeleton) => skeleton !== undefined))
-      for (const [slot, label] of labels.entries())
-        if (keepsOthers || this.#labels.has(label)) labelByColumn.set(names[slot]!, label);
-    for (const [name, label] of labelByColumn) {
-      const isNeeded = this.#labels.has(label);
-      const hasRoom = columns.fields.has(name) || columns.fields.size < MAX_OTHER_COLUMNS;
-      if (!isNeeded && (!hasRoom || this.#skippedColumns.has(name))) continue;
-      // The index -1 is SELECTION.nothing.
-      kernel.select(skeletons.map((skeleton) => skeleton?.columns.indexOf(name) ?? -1));
-      const window = kernel.internSelected();
+      !outcomes.includes(UNKNOWN) || 2 * outcomes.filter((code) => code === UNKNOWN).length < rows;
+    for (const [column, name] of found.names.entries()) {
+      if (wanted.includes(name + PRESENCE_SUFFIX))
+        storePresence(
+          kernel.markPresence(column),
+          columns.getField(name + PRESENCE_SUFFIX),
+          firstRow,
+        );
+      const isWanted = wanted.includes(name);
+      if (!isWanted && found.omitted?.has(name) !== false) continue;
+      const window = kernel.internColumn(column);
+      if (window.values.length === 2 * FIRST_VALUE && !window.codes.includes(UNKNOWN)) continue;
       const isTooLong = hasLongUniqueValues(window);
-      if (isNeeded && isTooLong) isDecided = false;
-      if (isNeeded || !(isTooLong || exceedsPerRow(window, MAX_OTHER_VALUES_PER_ROW)))
+      if (isWanted && isTooLong) isDecided = false;
+      const hasRoom = columns.fields.has(name) || columns.fields.size < MAX_OTHER_COLUMNS;
+      if (isWanted || (hasRoom && !isTooLong && !exceedsPerRow(window, MAX_OTHER_VALUES_PER_ROW)))
         this.#storeValues(window, columns.getField(name), firstRow, isTooLong);
-      else this.#skippedColumns.add(name);
+      else {
+        found.omitted!.add(name);
+        columns.fields.delete(name);
+      }
     }
-    if (nextLine === undefined) return isDecided;
-    kernel.select(skeletons.map((skeleton) => selectNextLine(skeleton, nextLine)));
-    kernel.functions.deriveLines(kernel.rows);
+    if (nextLine !== undefined)
+      functions.deriveLines(rows, found.names.indexOf(nextLine), format.kind === "unpack");
     return isDecided;
   };
-
-  /** Returns the skeleton for each code of the window. */
-  #storeSkeletons(column: GrowingColumn, firstRow: number): (Skeleton | undefined)[] {
-    const window = this.#kernel.internSkeletons();
-    const { values } = window;
-    const codes = createCodeTable(window);
-    const skeletons = new Array<Skeleton | undefined>(codes.length).fill(undefined);
-    const count = exceedsPerRow(window, MAX_SKELETONS_PER_ROW) ? 0 : codes.length;
-    for (let code = FIRST_VALUE; code < count; code++) {
-      const start = values[2 * code]!;
-      const end = values[2 * code + 1]! & ADDRESS_MASK;
-      if (end - start > MAX_SKELETON_BYTES) continue;
-      codes[code] = column.intern(this.#kernel.view, start, end);
-      skeletons[code] = this.#skeletons.read(column, codes[code]!);
-    }
-    translateCodes(window.codes, codes, column.codes, firstRow);
-    return skeletons;
-  }
 
   #storeValues(window: WindowCodes, column: GrowingColumn, firstRow: number, areUnknown: boolean) {
     const { view } = this.#kernel;
@@ -265,15 +246,11 @@ class ParseRunner {
   }
 }
 
-function selectNextLine(
-  skeleton: Skeleton | undefined,
-  source: NonNullable<ParseStep["nextLine"]>,
-) {
-  if (skeleton === undefined) return SELECTION.undecided;
-  if (source === "entry")
-    return findPackedEntry(skeleton.shape as PackedShape) ?? SELECTION.wholeLine;
-  const slot = skeleton.columns.indexOf(source.column);
-  return slot < 0 ? SELECTION.emptyText : slot;
+function storePresence(codes: Uint16Array, column: GrowingColumn, firstRow: number): void {
+  // These are the column's only values, so they get the kernel's codes.
+  column.intern(PLACEHOLDER, 0, 0);
+  column.intern(PLACEHOLDER, 0, PLACEHOLDER.byteLength);
+  column.codes.set(codes, firstRow);
 }
 
 /** Returns a table from the window's codes to a column's, in which every value is UNKNOWN. */

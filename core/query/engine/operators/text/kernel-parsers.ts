@@ -1,30 +1,87 @@
 /** Compiles the parser of a line format into a call of its kernel. */
 import {
   type ExtractKernel,
+  FIELD_OPTIONS,
   MAX_ARGUMENT_BYTES,
-  MAX_CAPTURES,
+  MAX_COLUMNS,
 } from "../../../../lib/bytes/extract-kernel.ts";
 import { Memo } from "../../../../lib/cache/cache.ts";
 import { compileBytecode } from "../../../../lib/regex/bytecode.ts";
 import { parseRegex } from "../../../../lib/regex/parse.ts";
 import { parsePatternParts } from "../../../../logql/stages/pattern-parts.ts";
-import type { LineFormat } from "./skeletons.ts";
+import { ColumnSelector, type FieldFormat } from "./column-selector.ts";
 
-/** Parses the lines in the kernel's window. */
+interface CaptureFormat {
+  readonly kind: "pattern" | "regexp";
+  readonly pattern: string;
+  readonly names: readonly string[];
+}
+
+export type LineFormat = FieldFormat | CaptureFormat;
+
+/** Parses the lines in the kernel's window into columns that have been cleared. */
 type KernelParser = (kernel: ExtractKernel) => void;
+
+export interface WindowParser {
+  readonly parse: KernelParser;
+  readonly columns: {
+    readonly names: readonly string[];
+    readonly omitted: Set<string> | undefined;
+  };
+}
+
+export interface ParserOptions {
+  /** Whether to keep the fields that are not wanted too, as far as their values repeat. */
+  readonly keepsOthers?: boolean;
+  /** Whether errors after the last wanted field may be missed. */
+  readonly ignoresErrors?: boolean;
+}
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 /** Every task of a query, and every refresh, has the same patterns. */
 const compiled = new Memo<{ readonly parser: KernelParser | undefined }>(32);
 
-/** Returns undefined if the kernel cannot run the pattern. */
-export function compileKernelParser(format: LineFormat): KernelParser | undefined {
-  if (format.kind === "json")
-    return ({ functions, rows }) => functions.readJson(rows, format.entersArrays);
-  if (format.kind === "logfmt")
-    return ({ functions, rows }) => functions.readLogfmt(rows, format.readsBareKeys);
-  const { kind, pattern, names } = format;
-  if (names.length > MAX_CAPTURES || pattern.length > MAX_ARGUMENT_BYTES) return undefined;
+/** Returns undefined if the kernel cannot run the pattern, or has too few columns. */
+export function compileKernelParser(
+  format: LineFormat,
+  wanted: readonly string[],
+  { keepsOthers = false, ignoresErrors = false }: ParserOptions = {},
+): WindowParser | undefined {
+  if ("pattern" in format) {
+    const parse = compileCaptures(format);
+    return (
+      parse && {
+        parse,
+        columns: { names: format.names, omitted: keepsOthers ? new Set() : undefined },
+      }
+    );
+  }
+  if (wanted.length > MAX_COLUMNS) return undefined;
+  const columns = new ColumnSelector(format, wanted, keepsOthers);
+  const options = getFieldOptions(format);
+  const keepsFirst = format.kind !== "logfmt-keys" && format.kind !== "unpack";
+  const stopAt = ignoresErrors && keepsFirst && !keepsOthers ? wanted.length : 0;
+  return { columns, parse: (kernel) => kernel.readFields(columns, options, stopAt) };
+}
+
+function getFieldOptions(format: FieldFormat): number {
+  switch (format.kind) {
+    case "json":
+      return FIELD_OPTIONS.skipsIndent | (format.entersArrays ? FIELD_OPTIONS.checksArrays : 0);
+    case "json-paths":
+      return 0;
+    case "unpack":
+      // The last value wins, but an early filter sees them all.
+      return FIELD_OPTIONS.keepsNoRepeat;
+    case "logfmt":
+      return FIELD_OPTIONS.logfmt;
+    case "logfmt-keys":
+      return FIELD_OPTIONS.logfmt | FIELD_OPTIONS.keepsLast;
+  }
+}
+
+function compileCaptures({ kind, pattern, names }: CaptureFormat): KernelParser | undefined {
+  if (names.length > MAX_COLUMNS || pattern.length > MAX_ARGUMENT_BYTES) return undefined;
   const compile = kind === "pattern" ? compilePattern : compileRegexp;
   return compiled.get(`${kind} ${pattern}`, () => ({ parser: compile(pattern) })).parser;
 }

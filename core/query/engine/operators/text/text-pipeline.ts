@@ -6,23 +6,22 @@
  * that most likely sets `log`, and the label stages only confirm that it did. If the label came
  * from elsewhere, such as the stream, the row is left to the ordinary stages.
  */
+
+import { IRREGULAR } from "../../../../lib/bytes/field-scanner.ts";
 import type { Steps } from "../../../../lib/concurrency/steps.ts";
-import { getGroupNames, parseRegex } from "../../../../lib/regex/parse.ts";
 import { findSelectedLabel } from "../../../../lib/template/template.ts";
-import { parseJsonPath } from "../../../../logql/stages/path-parser.ts";
-import { parsePatternParts } from "../../../../logql/stages/pattern-parts.ts";
 import type { LokiStage } from "../../../../logql/stages/reorder.ts";
 import { countsBytes } from "../../../../logql/syntax/ast.ts";
 import type { LineFilterStage, ParserStage } from "../../../../logql/syntax/ast-stages.ts";
+import { FAST_PATHS } from "../../../../model/fast-paths.ts";
 import { getOrInsert } from "../../../../model/maps.ts";
-import type { Column } from "../../../../ports/chunk-index.ts";
-import { unknownColumn } from "../../../../storage/segment/column.ts";
+import { ABSENT, type Column, FIRST_VALUE } from "../../../../ports/chunk-index.ts";
 import { hasName, labelUsage, type NameSet, passesAllRows } from "../../plan/label-usage.ts";
 import { ONE_GROUP, treeKey } from "../../plan/scans.ts";
-import type { PipelineContext } from "../../runtime/context.ts";
 import {
   type BatchResult,
   type ColumnConsumer,
+  type ColumnContext,
   ColumnPipeline,
   type CompileLineStage,
   type ShapeCodes,
@@ -31,16 +30,29 @@ import {
 import {
   type ColumnParser,
   createColumnParser,
-  flattenPath,
-  getLogfmtTargets,
-  isUsedLabel,
+  ENTRY_COLUMN,
   type ParserContext,
   type ShapePlan,
 } from "../columns/parsers.ts";
-import { type ExtractedColumns, FILTER_FAILS, FILTER_PASSES } from "./extracted-columns.ts";
+import {
+  FILTER_FAILS,
+  FILTER_PASSES,
+  type PackedColumns,
+  PRESENCE_SUFFIX,
+} from "./extracted-columns.ts";
 import type { ExtractionStep, FilterStep, ParseStep } from "./extractor.ts";
 import { compileKernelParser } from "./kernel-parsers.ts";
-import { type LineFormat, type Skeleton, SkeletonReader } from "./skeletons.ts";
+import {
+  createShape,
+  getLineFormat,
+  listStageFields,
+  type StageField,
+  takesAnyKey,
+} from "./stage-fields.ts";
+
+interface ColumnField extends StageField {
+  readonly column: number;
+}
 
 /** A parser of the current line, whose values `line_format` may select. */
 interface LineParser {
@@ -48,13 +60,13 @@ interface LineParser {
   readonly step: { -readonly [Key in keyof ParseStep]: ParseStep[Key] };
   /** The number of the step among those that read. */
   readonly number: number;
-  readonly skeletons: SkeletonReader;
+  readonly fields: readonly ColumnField[];
   /** The labels that `label_format` has set or removed since. */
   readonly formattedLabels: Set<string>;
 }
 
 /** Returns the shape codes for a stage, given the columns of all steps that read. */
-type GetShapes = (columns: readonly ExtractedColumns[]) => ShapeCodes;
+type GetShapes = (columns: readonly PackedColumns[]) => ShapeCodes;
 
 /** Longer pipelines are left to the ordinary stages, which can pause between shorter batches. */
 const MAX_STEPS = 16;
@@ -62,7 +74,7 @@ const PASSED: ShapePlan = { fields: [] };
 const DROPPED: ShapePlan = { fields: [], isDropped: true };
 
 export function createFilterStep(stage: LineFilterStage, lineKey = ""): FilterStep {
-  return { kind: "filter", key: lineKey + treeKey(stage), stage };
+  return { kind: "filter", key: lineKey + treeKey(stage), stage, columns: [] };
 }
 
 export class TextPipeline {
@@ -75,7 +87,6 @@ export class TextPipeline {
   readonly #shapeGetters: GetShapes[] = [];
   /** The step and name of each column number. */
   readonly #columns: { readonly step: number; readonly name: string }[] = [];
-  readonly #columnNumbers = new Map<string, number>();
 
   // The state of the compilation.
   #readSteps = 0;
@@ -86,7 +97,7 @@ export class TextPipeline {
   #pendingChanges: (() => void)[] = [];
 
   /** Throws BadRequest for an invalid stage. */
-  constructor(consumer: ColumnConsumer, context: PipelineContext) {
+  constructor(consumer: ColumnConsumer, context: ColumnContext) {
     const metric = consumer.kind === "metric" ? consumer : undefined;
     const log = consumer.kind === "log" ? consumer.log : consumer.aggregation.range.log;
     const unwrap = metric?.aggregation.range.unwrap;
@@ -104,17 +115,16 @@ export class TextPipeline {
   /** Returns undefined if the rows take too many columns. `columns` are those of `steps`. */
   *evaluate(
     batch: StreamRows,
-    columns: readonly ExtractedColumns[],
+    columns: readonly PackedColumns[],
     metadata: ReadonlyMap<string, Column>,
   ): Steps<BatchResult | undefined> {
     const shapes = this.#shapeGetters.map((getShapes) => getShapes(columns));
     const plan = this.pipeline.planFields(shapes, batch, { hasStableColumns: true });
     if (plan === undefined) return undefined;
     const fields = new Map<number, Column>();
-    for (const [number, labels] of plan.labelsByColumn) {
-      if (![...labels].some((label) => hasName(this.#valueLabels, label))) continue;
+    for (const number of plan.labelsByColumn.keys()) {
       const { step, name } = this.#columns[number]!;
-      fields.set(number, columns[step]!.fields.get(name)?.snapshot() ?? unknownColumn(0));
+      fields.set(number, columns[step]!.fields.get(name)!);
     }
     return yield* this.pipeline.evaluate(batch, { ...plan, metadata, fields });
   }
@@ -162,8 +172,8 @@ export class TextPipeline {
     const number = this.#addReadStep(createFilterStep(stage, this.#lineKey));
     const plans = { [FILTER_FAILS]: DROPPED, [FILTER_PASSES]: PASSED };
     this.#shapeGetters.push((columns) => ({
-      codes: columns[number]!.skeletons.codes.slice(),
-      size: columns[number]!.skeletons.size,
+      codes: columns[number]!.outcomes,
+      size: FILTER_PASSES + 1,
       plan: (code) => plans[code],
     }));
     return { apply: ({ isDropped }) => !isDropped };
@@ -172,32 +182,32 @@ export class TextPipeline {
   #addParser(stage: ParserStage, context: ParserContext): ColumnParser | undefined {
     const format = getLineFormat(stage);
     const valueLabels = this.#valueLabels;
-    const sources = [...listSources(stage)];
-    const takesAnyKey = stage.kind === "unpack" || ("extractions" in stage && sources.length === 0);
-    if (compileKernelParser(format) === undefined || (takesAnyKey && valueLabels === "all"))
+    const used = listStageFields(stage, context);
+    if (used === undefined || used.length > FAST_PATHS.columns.thresholds.maxColumns)
       return undefined;
-    const labels = takesAnyKey
-      ? [...valueLabels].filter((label) => isUsedLabel(label, context))
-      : sources.flatMap(([field, label]) => (hasName(valueLabels, label) ? [field] : []));
-    const step = { kind: "parse" as const, key: this.#lineKey + treeKey(format), format, labels };
-    const lineParser: LineParser = {
-      stage,
-      step,
-      number: this.#addReadStep(step),
-      skeletons: new SkeletonReader(format),
-      formattedLabels: new Set(),
-    };
-    const parser = createColumnParser(stage, context);
-    this.#addShapes(lineParser, ({ shape, columns }) => {
-      const plan = parser.plan(shape as never);
-      const renumber = ({ id, column }: ShapePlan["fields"][number]) => ({
-        id,
-        column: column < 0 ? column : this.#getColumnNumber(lineParser, columns[column]!),
-      });
-      return plan && { ...plan, fields: plan.fields.map(renumber) };
+    if (compileKernelParser(format, []) === undefined) return undefined;
+    const columns: string[] = [];
+    const step = { kind: "parse" as const, key: this.#lineKey + treeKey(format), format, columns };
+    const number = this.#addReadStep(step);
+    const firstColumn = this.#columns.length;
+    const fields = used.map((field) => {
+      const needsValue = used.some(
+        ({ name, label }) => name === field.name && hasName(valueLabels, label),
+      );
+      const name = needsValue ? field.name : field.name + PRESENCE_SUFFIX;
+      if (!columns.includes(name)) {
+        columns.push(name);
+        this.#columns.push({ step: number, name });
+      }
+      return { ...field, column: firstColumn + columns.indexOf(name) };
     });
+    const lineParser: LineParser = { stage, step, number, fields, formattedLabels: new Set() };
+    const parser = createColumnParser(stage, context);
+    this.#addShapes(number, fields, (outcome, found) =>
+      parser.plan(createShape(stage, outcome, found) as never),
+    );
     this.#lineParsers.push(lineParser);
-    if (stage.kind === "unpack") this.#replaceLine(lineParser, "entry");
+    if (stage.kind === "unpack") this.#replaceLine(lineParser, ENTRY_COLUMN);
     return parser;
   }
 
@@ -210,28 +220,24 @@ export class TextPipeline {
     if (label === undefined || label.startsWith("__")) return undefined;
     const source = findSource(this.#lineParsers, label);
     if (source === undefined) return undefined;
-    const { parser, column } = source;
-    this.#addShapes(parser, ({ columns }) => ({
-      fields: [],
-      lineColumn: columns.includes(column) ? this.#getColumnNumber(parser, column) : undefined,
-    }));
-    this.#replaceLine(parser, { column });
-    // The skeleton does not tell whether the value is empty.
-    if (hasFallback) {
-      this.#lineKey += "not empty ";
-      this.#pendingChanges.push(() => this.steps.push({ kind: "skip-empty" }));
-    }
+    const { parser, field } = source;
     const id = names.id(label);
+    this.#addShapes(parser.number, [field], (_, found) => ({
+      fields: found.map(({ column }) => ({ id, column })),
+    }));
+    this.#replaceLine(parser, field.name);
     return {
-      apply({ lineColumn }, labels, row) {
-        const labelColumn = labels.get(id) ? (row.getAssignedColumn(id) ?? "other") : undefined;
-        if (hasFallback && labelColumn === undefined) return undefined;
-        return labelColumn === lineColumn || undefined;
+      apply({ fields }, labels, row) {
+        if (labels.get(id)) return row.getAssignedColumn(id) === field.column || undefined;
+        const isLineEmpty = fields.every(
+          ({ column }) => row.readCode(column) === ABSENT || row.readField(column) === "",
+        );
+        return (isLineEmpty && !hasFallback) || undefined;
       },
     };
   }
 
-  #replaceLine({ step }: LineParser, nextLine: NonNullable<ParseStep["nextLine"]>): void {
+  #replaceLine({ step }: LineParser, nextLine: string): void {
     this.#lineKey = `${step.key} ${treeKey(nextLine)} `;
     this.#lineParsers = [];
     this.#pendingChanges.push(() => {
@@ -240,72 +246,37 @@ export class TextPipeline {
     });
   }
 
+  /** `plan` gets only the fields that some row has. */
   #addShapes(
-    { number, skeletons }: LineParser,
-    plan: (skeleton: Skeleton) => ShapePlan | undefined,
+    step: number,
+    fields: readonly ColumnField[],
+    plan: (outcome: number, found: readonly ColumnField[]) => ShapePlan | undefined,
   ) {
-    const plans = new WeakMap<Skeleton, ShapePlan | undefined>();
+    let planned: readonly ColumnField[] = [];
+    const plans = new Map<number, ShapePlan | undefined>();
     this.#shapeGetters.push((columns) => {
-      const column = columns[number]!.skeletons;
+      const { outcomes, fields: values } = columns[step]!;
+      const found = fields.filter(({ column }) => values.has(this.#columns[column]!.name));
+      if (found.length !== planned.length || found.some((field, index) => field !== planned[index]))
+        plans.clear();
+      planned = found;
       return {
-        codes: column.codes.slice(),
-        size: column.size,
-        plan(code) {
-          const skeleton = skeletons.read(column, code);
-          if (skeleton !== undefined && !plans.has(skeleton)) plans.set(skeleton, plan(skeleton));
-          return skeleton && plans.get(skeleton);
-        },
+        codes: outcomes,
+        size: FIRST_VALUE + IRREGULAR,
+        plan: (code) =>
+          code < FIRST_VALUE
+            ? undefined
+            : getOrInsert(plans, code, () => plan(code - FIRST_VALUE, found)),
       };
     });
   }
-
-  #getColumnNumber({ number: step }: LineParser, name: string): number {
-    return getOrInsert(
-      this.#columnNumbers,
-      `${step} ${name}`,
-      () => this.#columns.push({ step, name }) - 1,
-    );
-  }
-}
-
-function getLineFormat(stage: ParserStage): LineFormat {
-  switch (stage.kind) {
-    case "json": {
-      const steps = stage.extractions.flatMap(({ path }) => parseJsonPath(path));
-      const hasIndex = steps.some((step) => typeof step === "number");
-      return { kind: "json", entersArrays: steps.length > 0 ? hasIndex : stage.arrays === true };
-    }
-    case "unpack":
-      return { kind: "json", entersArrays: false };
-    case "logfmt":
-      return { kind: "logfmt", readsBareKeys: stage.extractions.length > 0 };
-    default:
-      return { kind: stage.kind, pattern: stage.pattern, names: listCaptures(stage) };
-  }
-}
-
-function listCaptures({ kind, pattern }: Extract<ParserStage, { pattern: string }>): string[] {
-  if (kind === "regexp") return getGroupNames(parseRegex(pattern)).filter((name) => name !== "");
-  return parsePatternParts(pattern).flatMap((part) => ("name" in part && part.name) || []);
-}
-
-/** Lists the fields that a parser names, each with the label that it sets. */
-function listSources(stage: ParserStage): Iterable<readonly [field: string, label: string]> {
-  if (stage.kind === "unpack") return [];
-  if (stage.kind === "logfmt") return getLogfmtTargets(stage);
-  if (stage.kind !== "json") return listCaptures(stage).map((name) => [name, name]);
-  return stage.extractions.map(({ name, path }) => [flattenPath(parseJsonPath(path)), name]);
 }
 
 /** Guesses where a label comes from: a parser that names it, or else the first that takes any key. */
 function findSource(parsers: readonly LineParser[], label: string) {
-  const candidates = parsers.filter(({ formattedLabels }) => !formattedLabels.has(label));
-  for (const parser of candidates) {
-    const source = [...listSources(parser.stage)].findLast(([, target]) => target === label);
-    if (source !== undefined) return { parser, column: source[0] };
-  }
-  const parser = candidates.find(
-    ({ stage }) => "extractions" in stage && stage.extractions.length === 0,
-  );
-  return parser && { parser, column: label };
+  const sources = parsers.flatMap((parser) => {
+    const field = parser.fields.findLast((candidate) => candidate.label === label);
+    return field === undefined || parser.formattedLabels.has(label) ? [] : [{ parser, field }];
+  });
+  return sources.find(({ parser }) => !takesAnyKey(parser.stage)) ?? sources[0];
 }

@@ -9,14 +9,50 @@ import { Random } from "../../../../../sim/random.ts";
 const NAMES = ["a", "a", "a", "b", "b", "log", "a_b", "a_extracted"];
 const ODD_KEYS = ["a.b", "a-b", "", " a", "é", "_entry", "@entry", "0", "~", "__error__"];
 /** Tests replace `~` and `^` with invalid bytes. */
-const VALUES = ["1", "2", "3", "-4.5", "ask", "2s", "", "x y", "é😀", "a=1", "\ufffd", "~", "b^"];
+const VALUES = [
+  "1",
+  "2",
+  "3",
+  "-4.5",
+  "ask",
+  "2s",
+  "",
+  "x y",
+  "é😀",
+  "a=1",
+  "\ufffd",
+  "~",
+  "b^",
+  "10.0.0.1",
+];
 const ODD_JSON = [
   ...["null", "true", "false", "nope", "1x", "-", "1e+2", "[]", "{}", "[1,[2],{}]", '["a","}"]'],
   ...['[{"a":1},{"a":2}]', "[{]", "[1,]", String.raw`"\u0061sk"`, String.raw`"\q"`, '"\\ud83d"'],
   ...[String.raw`"\ud83d\ude00\u00e9\u20ac"`, String.raw`"\\"`, String.raw`"\/\b\f\r\t\n"`],
+  ...[String.raw`["\u0061sk","a\"b"]`, String.raw`["\q"]`, '[{"a":x}]', '["1",null]', "[ 1 , 2 ]"],
   String.raw`"0123456789abcd\"\\\"e"`,
 ];
-const ODD_LOGFMT = ["a", "b", "=x", "a==b", 'a="open', 'k"ey=1', 'a="1"b=2', "\t", "a=x\\ny", "a="];
+const ODD_LOGFMT = [
+  "a",
+  "b",
+  "=x",
+  "a==b",
+  'a="open',
+  'k"ey=1',
+  'a="1"b=2',
+  "\t",
+  "a=x\\ny",
+  "a=",
+  'b="\\q"',
+  `a="\\'"`,
+];
+const TEMPLATES = [
+  '{{regexReplaceAll "^(.).*" .a "$1"}}',
+  "{{$x := .b}}{{$x}}.{{$.a}}",
+  "{{with .a}}{{.}}{{else}}0.5{{end}}",
+  '{{with .a}}{{index $ "b"}}{{end}}',
+  '{{with .a}}now{{else}}{{index . "b"}}{{end}}',
+];
 const COLOURS = [
   "\x1b[31m",
   "\x1b[0m",
@@ -65,6 +101,15 @@ export class WrappedLogs extends Random {
     return wrappers.reduceRight((line, wrapper) => damage(this.#wrap(wrapper, line)), inner);
   }
 
+  /** Returns a line with nearly all names, in any order. */
+  shuffledLine(content: Content): string {
+    const names = this.shuffle([...new Set(NAMES)].slice(0, this.int(3, 6)));
+    const pairs = names.map((name) => [name, this.pick(["1", "2", "4", "ask", "", "10.0.0.1"])]);
+    return content === "json"
+      ? JSON.stringify(Object.fromEntries(pairs))
+      : pairs.map((pair) => pair.join("=")).join(" ");
+  }
+
   name(): string {
     return this.pick(NAMES);
   }
@@ -87,6 +132,8 @@ export class WrappedLogs extends Random {
       `count(count ${by} (count_over_time(${log} ${range})))`,
       `sum ${by} (bytes_over_time(${log} ${range}))`,
       `sum ${by} (sum_over_time(${unwrapped}))`,
+      `${this.pick(["avg", "sum", "min"])} ${by} (${this.pick(["avg_over_time(", "quantile_over_time(0.3, "])}${unwrapped}))`,
+      `${this.pick(["count", "max"])} ${by} (count_over_time(${log} ${range}))`,
       `max ${by} (max_over_time(${unwrapped}))`,
       `${this.pick(["last_over_time(", "quantile_over_time(0.3, "])}${unwrapped}) ${by}`,
     ]);
@@ -128,7 +175,8 @@ export class WrappedLogs extends Random {
   }
 
   #wrap(wrapper: Wrapper, line: string): string {
-    const quoted = JSON.stringify(line);
+    const plain = JSON.stringify(line);
+    const quoted = this.chance(0.9) ? plain : plain.replaceAll("\\\\", "\\u005c");
     switch (wrapper) {
       case "json":
         return this.#object([`"log":${quoted}`]);
@@ -196,6 +244,8 @@ export class WrappedLogs extends Random {
       `=${value}`,
       `!=${value}`,
       ">1",
+      '=ip("10.0.0.0/8")',
+      '="ask"',
       "<=3",
       '=~"a.*|1"',
       '!~".*[2é].*"',
@@ -207,6 +257,7 @@ export class WrappedLogs extends Random {
       `| ${this.name()}${test} ${this.pick(["and", "or"])} ${this.name()}=""`,
       `| ${this.pick(["drop", "keep"])} ${this.name()}, log=${value}`,
       `| label_format ${this.name()}=${this.pick([this.name(), `"{{.${this.name()}}}"`])}`,
+      `| label_format ${this.name()}=\`${this.pick(TEMPLATES)}\``,
       `|= "" ${this.pick(["|=", "!="])} ${value}`,
       `|= "" ${this.pick(["|~", "!~"])} "(?i)ASK|[13].*2"`,
       `| line_format "${this.pick(["{{.a}}", "b={{.a}}", "{{.__error__}}"])}"`,
