@@ -6,9 +6,10 @@ import { compileRegex, type Regex } from "../regex/regex.ts";
 import { hasFunction } from "./function-table.ts";
 import type { CallContext } from "./functions.ts";
 import { checkSize, TemplateBudget } from "./limits.ts";
-import type { ArgNode, Node, PipeNode } from "./nodes.ts";
+import type { Node, PipeNode } from "./nodes.ts";
 import { parseTemplate } from "./parse.ts";
 import { runTemplate, type Source } from "./run.ts";
+import { findUsage, type TemplateUsage } from "./usage.ts";
 import { LabelMap, type TemplateData, type TemplateRow } from "./values.ts";
 
 export interface Template {
@@ -38,7 +39,7 @@ export function compileTemplate(
   options: TemplateOptions = {},
 ): Template {
   const trees = parseTemplate(name, text, hasFunction);
-  const fields = new Set([...trees.values()].flatMap((list) => [...listFields(list)]));
+  const { fields } = findUsage(trees.values());
   const parts = toSimpleParts(trees.get(name)!);
   if (parts !== undefined) return { fields, execute: (data) => joinParts(parts, data) };
   const source: Source = { name, text, trees };
@@ -138,38 +139,7 @@ export function createRegexCache(): (pattern: string) => Regex {
   };
 }
 
-// Lists the labels that a template references as fields: `.a`, `$.a`.
-
-function* listFields(nodes: readonly Node[]): Generator<string> {
-  for (const node of nodes) {
-    if ("pipe" in node && node.pipe !== undefined) yield* listPipeFields(node.pipe);
-    if ("list" in node) {
-      yield* listFields(node.list);
-      yield* listFields(node.elseList ?? []);
-    }
-  }
-}
-
-function* listPipeFields({ commands }: PipeNode): Generator<string> {
-  for (const { args } of commands) {
-    for (const arg of args) yield* listArgFields(arg);
-  }
-}
-
-function* listArgFields(arg: ArgNode): Generator<string> {
-  switch (arg.kind) {
-    case "field":
-      yield arg.names[0]!;
-      break;
-    case "variable":
-      // `$` is the label map, so `$.a` refers to the label `a`.
-      if (arg.names[0] === "$" && arg.names.length > 1) yield arg.names[1]!;
-      break;
-    case "chain":
-      yield* listArgFields(arg.base);
-      break;
-    case "pipe":
-      yield* listPipeFields(arg);
-      break;
-  }
+/** Throws TemplateError for invalid syntax. */
+export function analyzeTemplate(name: string, text: string): TemplateUsage {
+  return findUsage(parseTemplate(name, text, hasFunction).values());
 }

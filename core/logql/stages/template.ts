@@ -3,11 +3,13 @@
  * and `label_format` stages.
  */
 import {
+  analyzeTemplate,
   compileTemplate,
   type Template,
   type TemplateOptions,
 } from "../../lib/template/template.ts";
 import { TemplateError } from "../../lib/template/template-error.ts";
+import type { TemplateUsage } from "../../lib/template/usage.ts";
 import type { TemplateData } from "../../lib/template/values.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Stage } from "../syntax/ast-stages.ts";
@@ -69,7 +71,23 @@ export function compileLabelTemplate(
 
 /** The labels that a stage's templates reference, which parsers must therefore extract. */
 export function templateFields(stage: Stage): readonly string[] {
-  return templateTexts(stage).flatMap((text) => getFields(text));
+  return templateUsages(stage).flatMap(({ fields }) => [...fields]);
+}
+
+/** The planner asks about a stage many times. */
+const USAGES = new WeakMap<Stage, readonly TemplateUsage[]>();
+
+/** Returns what each valid template of a stage may read. */
+export function templateUsages(stage: Stage): readonly TemplateUsage[] {
+  const texts = templateTexts(stage);
+  if (texts.length === 0) return [];
+  const name = stage.kind === "line-format" ? "line" : "label";
+  if (!USAGES.has(stage))
+    USAGES.set(
+      stage,
+      texts.flatMap((text) => analyzeIfValid(name, text)),
+    );
+  return USAGES.get(stage)!;
 }
 
 export function templateTexts(stage: Stage): readonly string[] {
@@ -78,9 +96,9 @@ export function templateTexts(stage: Stage): readonly string[] {
   return stage.formats.flatMap((format) => (format.kind === "template" ? [format.template] : []));
 }
 
-function getFields(text: string): readonly string[] {
+function analyzeIfValid(name: string, text: string): TemplateUsage[] {
   try {
-    return [...compileTemplate("label", text).fields];
+    return [analyzeTemplate(name, text)];
   } catch (error) {
     // The error is reported when the stage is built.
     if (error instanceof BadRequest) return [];

@@ -4,10 +4,11 @@
  */
 
 import { simplifyRegex } from "../../../lib/regex/simplify.ts";
+import type { TemplateUsage } from "../../../lib/template/usage.ts";
 import { DETAILS, ERROR, PRESERVE } from "../../../logql/stages/error-labels.ts";
 import { bareName } from "../../../logql/stages/name-table.ts";
 import type { UsedFields } from "../../../logql/stages/parser-hints.ts";
-import { templateFields, templateTexts } from "../../../logql/stages/template.ts";
+import { templateFields, templateUsages } from "../../../logql/stages/template.ts";
 import { TRAITS } from "../../../logql/stages/traits.ts";
 import type { Grouping, Unwrap } from "../../../logql/syntax/ast.ts";
 import type { LabelFilter, Stage } from "../../../logql/syntax/ast-stages.ts";
@@ -126,20 +127,22 @@ export function comparedName(comparison: Comparison): string {
   return comparison.kind === "string" ? comparison.matcher.name : comparison.name;
 }
 
-/**
- * Matches template syntax that can read any label without naming it: a `$` variable or a bare `.`.
- */
-const UNNAMED_LABELS = /\$|\.(?![A-Za-z_])/;
-/** Matches template syntax that may leave a part unevaluated. */
-const CONDITIONAL = /\b(if|with|and|or|logLevel)\b/;
-const LINE_OR_TIME = /__line__|__timestamp__|\bnow\b/;
+/** The functions that may leave an argument unevaluated. */
+const CONDITIONAL = ["and", "or", "logLevel"];
+const TIME = ["__timestamp__", "now"];
+
+function callsAny({ functions }: TemplateUsage, names: readonly string[]): boolean {
+  return names.some((name) => functions.has(name));
+}
 
 /**
  * Whether a template in the stage may read the line, the time, or labels that it does not name.
  * False positives are possible.
  */
 export function templateMayReadAnything(stage: Stage): boolean {
-  return readsUnnamedLabels(stage) || templateTexts(stage).some((text) => LINE_OR_TIME.test(text));
+  return templateUsages(stage).some(
+    (usage) => usage.readsAllLabels || callsAny(usage, ["__line__", ...TIME]),
+  );
 }
 
 /**
@@ -147,18 +150,19 @@ export function templateMayReadAnything(stage: Stage): boolean {
  * condition, that is found out row by row.
  */
 export function templateNeedsRow(stage: Stage): boolean {
-  const needsRow = (text: string) =>
-    LINE_OR_TIME.test(CONDITIONAL.test(text) ? text.replaceAll("__line__", "") : text);
-  return readsUnnamedLabels(stage) || templateTexts(stage).some(needsRow);
+  return templateUsages(stage).some((usage) => {
+    const isConditional = usage.hasBranches || callsAny(usage, CONDITIONAL);
+    return usage.readsAllLabels || callsAny(usage, isConditional ? TIME : ["__line__", ...TIME]);
+  });
 }
 
 /** Whether a template may use the current time, as `date` does for a value that is not a time. */
 export function readsClock(stage: Stage): boolean {
-  return templateTexts(stage).some((text) => /\b(now|date)\b/.test(text));
+  return templateUsages(stage).some((usage) => callsAny(usage, ["now", "date"]));
 }
 
 function readsUnnamedLabels(stage: Stage): boolean {
-  return templateTexts(stage).some((text) => UNNAMED_LABELS.test(text));
+  return templateUsages(stage).some(({ readsAllLabels }) => readsAllLabels);
 }
 
 /** Whether the stage may treat a row differently because an earlier stage failed on it. */
