@@ -9,6 +9,7 @@
  * Such rows may match without being found in the dictionary.
  */
 
+import { isDigit, isLetter } from "../../lib/bytes/ascii.ts";
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { lowerBound } from "../../lib/bytes/lower-bound.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
@@ -33,6 +34,7 @@ const MIN_WORD_BYTES = 3;
 /** "k" and "s" also match non-ASCII characters (U+212A and U+017F) when case is ignored. */
 const LOWER_K = 0x6b;
 const LOWER_S = 0x73;
+const NEWLINE = 0x0a;
 const NO_MATCH: RowMatch = { possible: "none", certain: "none" };
 
 export interface TermDictionary {
@@ -120,7 +122,15 @@ export class TermIndex {
     if (phrases[0]?.length === literal.length)
       return await this.#searchPhrase(literal, ignoreCase, access);
     const matches = await Promise.all(
-      phrases.map((phrase) => this.#searchPhrase(phrase, ignoreCase, access)),
+      phrases.map((phrase) => {
+        const next = literal[phrase.byteOffset - literal.byteOffset + phrase.length];
+        // A digit ends a term, so a word before one is not just anywhere in it.
+        const endsTerm =
+          next !== undefined && isDigit(next) && phrase.every(isLetter) && !isHex(phrase);
+        return endsTerm
+          ? this.#searchWord(phrase, ignoreCase, access, Uint8Array.from([...phrase, NEWLINE]))
+          : this.#searchPhrase(phrase, ignoreCase, access);
+      }),
     );
     return {
       possible: matches.map(({ possible }) => possible).reduce(intersect, "all"),
@@ -156,8 +166,13 @@ export class TermIndex {
     return { certain, possible: union(certain, candidates) };
   }
 
-  async #searchWord(word: Uint8Array, ignoreCase: boolean, access: IndexAccess): Promise<RowMatch> {
-    const lookups = [this.#postings.rowsContaining(word, ignoreCase, access)];
+  async #searchWord(
+    word: Uint8Array,
+    ignoreCase: boolean,
+    access: IndexAccess,
+    needle = word,
+  ): Promise<RowMatch> {
+    const lookups = [this.#postings.rowsContaining(needle, ignoreCase, access)];
     if (isHex(word)) lookups.push(this.#postings.rowsWithMarker(MARKERS.hex, access));
     if (hasMarker(this.#postings, MARKERS.dropped))
       lookups.push(this.#postings.rowsWithDroppedWord(word, access));

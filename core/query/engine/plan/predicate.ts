@@ -10,6 +10,7 @@ import { utf8 } from "../../../lib/bytes/text.ts";
 import type { Node } from "../../../lib/regex/ast.ts";
 import { getGroupNames, parseRegex } from "../../../lib/regex/parse.ts";
 import { type Simplified, simplifyRegex } from "../../../lib/regex/simplify.ts";
+import { findSelectedLabel } from "../../../lib/template/template.ts";
 import { getAlternatives } from "../../../logql/stages/line-filter.ts";
 import { TRAITS } from "../../../logql/stages/traits.ts";
 import type { LabelFilter, LineFilterStage, Stage } from "../../../logql/syntax/ast-stages.ts";
@@ -36,9 +37,9 @@ export type Predicate =
   | { readonly kind: "metadata-regex"; readonly name: string; readonly pattern: string }
   /**
    * The line encodes an ordinary character as a `\u` escape, so a substring search could miss a
-   * parsed value.
+   * parsed value. In a string that `isNested` in another, the backslash may be such an escape too.
    */
-  | { readonly kind: "escaped" };
+  | { readonly kind: "escaped"; readonly isNested?: boolean };
 
 /**
  * A necessary condition for passing a label filter. It does not apply to a stream that has one of
@@ -138,20 +139,82 @@ interface LabelSources {
 export function labelPredicates(stages: readonly Stage[]): LabelPredicate[] {
   const predicates: LabelPredicate[] = [];
   const sources: LabelSources = { parsers: [], formatted: new Set(), isUnchanged: true };
+  /** Set once a field has replaced the line: the labels from which `line_format` took it. */
+  let lineLabels: string[] | undefined;
+  const add = (derive: () => LabelPredicate[]) => {
+    for (const found of unlessInvalid(derive, [])) {
+      if (lineLabels === undefined) predicates.push(found);
+      else if (keepUnescaped(found.predicate) !== TRUE)
+        predicates.push(toOuterLine(found, lineLabels));
+    }
+  };
   for (const stage of stages) {
     // Only parsers have `values`. Any other stage that is not neutral may change the line or add
-    // labels, so the analysis stops there.
+    // labels, so the analysis stops there, unless the new line is a part of the old one.
     const { values, isNeutral, isFilter } = TRAITS[stage.kind];
     sources.isUnchanged &&= isFilter === true;
-    if (stage.kind === "label-filter")
-      predicates.push(...unlessInvalid(() => fromLabelFilter(stage.filter, sources), []));
+    if (stage.kind === "label-filter") add(() => fromLabelFilter(stage.filter, sources));
+    else if (stage.kind === "line-filter" && lineLabels !== undefined)
+      add(() => [{ names: [], predicate: fromLineFilter(stage) }]);
     else if (stage.kind === "label-format")
       for (const { name } of stage.formats) sources.formatted.add(name);
-    else if (values !== undefined) sources.parsers.push(stage);
+    else if (stage.kind === "line-format") {
+      const { label, hasFallback } =
+        unlessInvalid(() => findSelectedLabel(stage.template), undefined) ?? {};
+      if (
+        label === undefined ||
+        hasFallback ||
+        label.startsWith("__") ||
+        sources.formatted.has(label)
+      )
+        break;
+      lineLabels = [...(lineLabels ?? []), ...sourceNames(label)];
+    } else if (stage.kind === "unpack") {
+      sources.parsers.push(stage);
+      lineLabels ??= [];
+    } else if (values !== undefined) sources.parsers.push(stage);
     else if (!isNeutral) break;
     if (predicates.length >= MAX_OPERANDS) break;
   }
   return predicates.slice(0, MAX_OPERANDS);
+}
+
+/**
+ * Turns a condition on a line that was taken from a field into one on the stored line. It does not
+ * hold if the stream or the metadata supplied that line.
+ */
+function toOuterLine(
+  { names, predicate }: LabelPredicate,
+  lineLabels: readonly string[],
+): LabelPredicate {
+  const fromMetadata = lineLabels.map((name): Predicate => ({ kind: "has-metadata", name }));
+  return {
+    names: [...names, ...lineLabels],
+    predicate: or([keepUnescaped(predicate), { kind: "escaped", isNested: true }, ...fromMetadata]),
+  };
+}
+
+/** Weakens a predicate to the text that looks the same within a quoted string. */
+function keepUnescaped(predicate: Predicate): Predicate {
+  switch (predicate.kind) {
+    case "and":
+      return and(predicate.operands.map(keepUnescaped));
+    case "or":
+      return or(predicate.operands.map(keepUnescaped));
+    case "contains": {
+      const { text, ignoreCase } = predicate;
+      return containsFragments(
+        text,
+        ignoreCase ? MAYBE_ESCAPED_OR_FOLDED_CHAR : MAYBE_ESCAPED_CHAR,
+        ignoreCase,
+      );
+    }
+    case "not":
+    case "undecided":
+      return TRUE;
+    default:
+      return predicate;
+  }
 }
 
 /**
@@ -244,6 +307,8 @@ const NOT_ASCII = /[^\x00-\x7f]/;
 const UNSEARCHABLE_CHAR = /[\ufffd\p{Surrogate}]/u;
 /** Characters that a parser may have unescaped or cleaned. */
 const MAYBE_ESCAPED_CHAR = /[^A-Za-z0-9_.:-]/;
+/** If case is ignored, "k" and "s" also match characters outside ASCII. */
+const MAYBE_ESCAPED_OR_FOLDED_CHAR = /[^a-jl-rt-z0-9_.:-]/;
 
 /** Splits `text` at `separator`, and requires the line to contain each part that is long enough. */
 function containsFragments(text: string, separator: RegExp, ignoreCase = false): Predicate {

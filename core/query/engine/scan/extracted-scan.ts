@@ -1,5 +1,5 @@
 /**
- * The second pass of a metric query's index scan. It takes the rows for which the index lacks a
+ * The second pass of a query's index scan. It takes the rows for which the index lacks a
  * value or cannot decide a line filter, and evaluates them on columns that are extracted from their
  * text and cached (column-cache.ts). What it leaves undecided goes to the text scan, as before.
  */
@@ -9,8 +9,13 @@ import { runStepsPaced } from "../../../lib/concurrency/steps.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import type { RowMatch } from "../../../ports/chunk-index.ts";
 import { hasRow, newBitmap, union } from "../../../storage/segment/row-set.ts";
-import type { BatchResult, ColumnBatch } from "../operators/columns/column-pipeline.ts";
+import type {
+  BatchResult,
+  ColumnBatch,
+  ColumnConsumer,
+} from "../operators/columns/column-pipeline.ts";
 import { loadMetadata } from "../operators/columns/index-pipeline.ts";
+import { findRowFilters } from "../operators/text/block-pipeline.ts";
 import {
   FILTER_FAILS,
   FILTER_PASSES,
@@ -18,7 +23,7 @@ import {
 } from "../operators/text/extracted-columns.ts";
 import type { FilterStep } from "../operators/text/extractor.ts";
 import { createFilterStep, TextPipeline } from "../operators/text/text-pipeline.ts";
-import type { MetricConsumer } from "../plan/physical.ts";
+import type { Consumer, MetricConsumer } from "../plan/physical.ts";
 import { splitLineFilters } from "../plan/rewrite.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import type { GroupRuns } from "./batch-rows.ts";
@@ -46,7 +51,23 @@ export function mayExtract({ needsExactTimes }: MetricConsumer): boolean {
   return !needsExactTimes && FAST_PATHS.cachedColumns.isEnabled;
 }
 
-export class ExtractedScan {
+export interface SecondPass {
+  readonly yieldsSamples?: boolean;
+  complete(evaluations: readonly Evaluation[]): Promise<void>;
+}
+
+export function createSecondPass(
+  consumer: Consumer,
+  context: ScanContext,
+  options: ColumnCacheOptions,
+): SecondPass | undefined {
+  if (consumer.kind === "metric")
+    return mayExtract(consumer) ? new ExtractedScan(consumer, context, options) : undefined;
+  const filters = findRowFilters(consumer.log);
+  return filters && new CachedRowFilter(filters, context, options);
+}
+
+class ExtractedScan {
   readonly #consumer: MetricConsumer;
   readonly #context: ScanContext;
   readonly #options: ColumnCacheOptions;
@@ -89,7 +110,14 @@ export class ExtractedScan {
       const applying = found.map(async ({ columns, readRows }, position) => {
         const evaluation = evaluations[indexes[position]!]!;
         evaluation.readRows = readRows;
-        if (parts & FIELDS) await this.#applyFields(evaluation, columns.slice(filters.length));
+        if (parts & FIELDS)
+          await applyFields(
+            evaluation,
+            this.#text,
+            columns.slice(filters.length),
+            this.#context,
+            this.#pacer,
+          );
         if (parts & FILTERS) applyFilters(evaluation, columns.slice(0, filters.length));
       });
       await Promise.all(applying);
@@ -114,18 +142,56 @@ export class ExtractedScan {
     if (parts === 0 || (parts & FILTERS && this.#filters.length > MAX_FILTERS)) return undefined;
     return { parts, wanted: { ...runs, ...selectNeeded(batch, needs, parts) } };
   }
+}
 
-  async #applyFields(evaluation: Evaluation, columns: readonly PackedColumns[]): Promise<void> {
-    const { batch } = evaluation;
-    const text = this.#text;
-    const metadata = await loadMetadata(text.pipeline, batch, this.#context).catch((error) => {
-      if (!isIndexFailure(error)) throw error;
-      return undefined;
-    });
-    const result =
-      metadata && (await runStepsPaced(text.evaluate(batch, columns, metadata), this.#pacer));
-    if (result !== undefined) evaluation.result = replaceUndecided(evaluation.result, result);
+/**
+ * Drops the rows of a log query by the columns that metric queries have cached. It extracts none,
+ * since the query may reach its limit after a few lines.
+ */
+class CachedRowFilter {
+  readonly #consumer: ColumnConsumer;
+  readonly #context: ScanContext;
+  readonly #options: ColumnCacheOptions;
+  #compiled: { text: TextPipeline; loader: ColumnLoader } | undefined;
+
+  constructor(consumer: ColumnConsumer, context: ScanContext, options: ColumnCacheOptions) {
+    this.#consumer = consumer;
+    this.#context = context;
+    this.#options = options;
   }
+
+  async complete(evaluations: readonly Evaluation[]): Promise<void> {
+    const context = this.#context;
+    const pacer = new Pacer(context.clock, context.signal);
+    for (const evaluation of evaluations) {
+      const { group, rows } = evaluation.batch;
+      if (rows.length < FAST_PATHS.cachedColumns.thresholds.minRowFraction * group.rows) continue;
+      if (this.#compiled === undefined) {
+        const text = new TextPipeline(this.#consumer, context);
+        this.#compiled = { text, loader: new ColumnLoader(text.steps, context, this.#options) };
+      }
+      const { text, loader } = this.#compiled;
+      const columns = text.pipeline.fixedOutcome === undefined ? loader.peek(group) : undefined;
+      if (columns?.length && FAST_PATHS.cachedColumns.take())
+        await applyFields(evaluation, text, columns, context, pacer);
+    }
+  }
+}
+
+async function applyFields(
+  evaluation: Evaluation,
+  text: TextPipeline,
+  columns: readonly PackedColumns[],
+  context: ScanContext,
+  pacer: Pacer,
+): Promise<void> {
+  const { batch } = evaluation;
+  const metadata = await loadMetadata(text.pipeline, batch, context).catch((error) => {
+    if (!isIndexFailure(error)) throw error;
+    return undefined;
+  });
+  const result = metadata && (await runStepsPaced(text.evaluate(batch, columns, metadata), pacer));
+  if (result !== undefined) evaluation.result = replaceUndecided(evaluation.result, result);
 }
 
 /** Each filter takes a cache entry for every row group. */

@@ -34,7 +34,7 @@ import type { ScanContext } from "../runtime/context.ts";
 import { type Candidates, type GroupRuns, RowMarker, selectRows, TextRows } from "./batch-rows.ts";
 import type { ColumnCacheOptions } from "./column-cache.ts";
 import { getDirectIndex } from "./direct-runs.ts";
-import { type Evaluation, ExtractedScan, mayExtract } from "./extracted-scan.ts";
+import { createSecondPass, type Evaluation, type SecondPass } from "./extracted-scan.ts";
 import { isIndexFailure } from "./index-failure.ts";
 import { matchRows } from "./match-rows.ts";
 import { SpanNarrower } from "./narrow-spans.ts";
@@ -123,7 +123,7 @@ export class IndexScan {
   readonly #context: ScanContext;
   readonly #pacer: Pacer;
   readonly #pipelines: readonly IndexPipeline[];
-  readonly #extractedScans: readonly (ExtractedScan | undefined)[];
+  readonly #extractedScans: readonly (SecondPass | undefined)[];
   readonly #aggregators: readonly ColumnAggregator[];
   readonly #ambiguousMs: Float64Array;
   readonly #maxConcurrentGroups: number;
@@ -141,10 +141,8 @@ export class IndexScan {
     this.#context = context;
     this.#pacer = new Pacer(context.clock, context.signal);
     this.#pipelines = consumers.map((consumer) => new IndexPipeline(consumer, context));
-    this.#extractedScans = metrics.map((consumer) =>
-      columnCache && mayExtract(consumer)
-        ? new ExtractedScan(consumer, context, columnCache)
-        : undefined,
+    this.#extractedScans = consumers.map(
+      (consumer) => columnCache && createSecondPass(consumer, context, columnCache),
     );
     this.#aggregators = metrics.map((consumer) => new ColumnAggregator(consumer, leaves));
     this.#ambiguousMs = Float64Array.from(

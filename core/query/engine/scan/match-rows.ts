@@ -22,6 +22,9 @@ import { expandColumn, rowsWithCodes } from "../../../storage/segment/column.ts"
 import { complement, intersect, union } from "../../../storage/segment/row-set.ts";
 import { type Predicate, TRUE } from "../plan/predicate.ts";
 
+/** The middle of `\u005cu0061`, which becomes `a` when it is unescaped twice. */
+const NESTED_ESCAPE = rawBytes("5cu0");
+
 /**
  * If the index decides every row, `possible` and `certain` are the same object, so callers can test
  * for that with `===`.
@@ -63,8 +66,13 @@ export async function matchRows(
       const column = await group.metadata(predicate.name, access);
       return possibleOnly(matchColumn(column, predicate.pattern, group.rows));
     }
-    case "escaped":
-      return possibleOnly(await group.escapedRows(access));
+    case "escaped": {
+      const [rows, nested] = await Promise.all([
+        group.escapedRows(access),
+        predicate.isNested ? group.searchLines(NESTED_ESCAPE, true, access) : undefined,
+      ]);
+      return possibleOnly(union(rows, nested?.possible ?? "none"));
+    }
     case "undecided":
       return possibleOnly("all");
   }

@@ -84,7 +84,13 @@ export class SourceScanner implements Scanner {
       const { literals } = consumer;
       const log = getDistributableStages(consumer.log);
       const groupFilter = createIdFilter(consumer, context);
-      const index = new IndexScan([consumer], [], context);
+      const region = context.bypassesCache ? undefined : this.#options.cache?.region.columns;
+      const index = new IndexScan(
+        [consumer],
+        [],
+        context,
+        region && { region, workers: this.#getWorkers(context) },
+      );
       const allowsRuns = index.bypassReason === undefined;
       const hints = {
         literals,
@@ -114,8 +120,8 @@ export class SourceScanner implements Scanner {
   ): Promise<void> {
     const { matchers, from, through } = plan.scan;
     const { context, cancel } = createCancellableContext(parentContext);
-    const deps = { codecs: portableCodecs, search: context.search, clock: context.clock };
-    const { workers = inlineExchange(deps), maxMemoryBytes = 0 } = this.#options;
+    const workers = this.#getWorkers(context);
+    const { maxMemoryBytes = 0 } = this.#options;
     const { cache } = this.#options;
     const { allowsPushdown } = context;
     const needsText = plan.consumers.some(({ textReason }) => textReason !== undefined);
@@ -140,6 +146,10 @@ export class SourceScanner implements Scanner {
       cancel();
       select.lease.end();
     }
+  }
+
+  #getWorkers({ search, clock }: ScanContext): TaskWorkers {
+    return this.#options.workers ?? inlineExchange({ codecs: portableCodecs, search, clock });
   }
 
   async #findSpans(

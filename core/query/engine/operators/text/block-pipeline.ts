@@ -28,13 +28,19 @@ import { TextPipeline } from "./text-pipeline.ts";
 const TRIAL_ROWS = 4096;
 const MAX_EVALUATED_FRACTION = 0.7;
 
-/** Returns a filter for the rows of a log query, unless no stage after its line filters drops any. */
-export function createRowFilter(log: LogExpr, context: ColumnContext): MarkDropped | undefined {
+/** Returns the stages of a log query that decide, after its line filters, which rows it drops. */
+export function findRowFilters(log: LogExpr): ColumnConsumer | undefined {
   const { rest } = splitLineFilters(splitTail(log.stages).stages);
   const stages = rest.slice(0, rest.findLastIndex(({ kind }) => TRAITS[kind].isFilter) + 1);
   if (stages.length === 0) return undefined;
-  const usage = labelUsage(stages, ONE_GROUP);
-  const pipeline = new BlockPipeline({ kind: "log", log: { ...log, stages }, usage }, context);
+  return { kind: "log", log: { ...log, stages }, usage: labelUsage(stages, ONE_GROUP) };
+}
+
+/** Returns a filter for the rows of a log query, unless no stage after its line filters drops any. */
+export function createRowFilter(log: LogExpr, context: ColumnContext): MarkDropped | undefined {
+  const consumer = findRowFilters(log);
+  if (consumer === undefined) return undefined;
+  const pipeline = new BlockPipeline(consumer, context);
   return (stream, block, rows, marks) => {
     const { tuples, outcomes = [] } = pipeline.run(stream, block, rows) ?? {};
     if (tuples === undefined) return;
