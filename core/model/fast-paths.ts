@@ -83,6 +83,8 @@ export const FAST_PATHS = {
   topValues: new FastPath({}),
   /** A `regexp` stage after a parser reads only the rows that the parser and the index leave open. */
   regexpFallback: new FastPath({}),
+  /** Series whose labels the parent aggregates away are told apart by a hash. */
+  seriesDigests: new FastPath({}),
 
   /** Kernels parse a block's lines into columns. For fewer rows, the stages are faster. */
   textColumns: new FastPath({ minRows: 48 }),

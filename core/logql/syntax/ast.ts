@@ -86,6 +86,11 @@ export interface Grouping {
    * syntax; `field_counts` uses it.
    */
   readonly bySource?: true;
+  /**
+   * With `without`: the parent reads only these labels, and needs no more of the others than to tell
+   * series apart. It has no syntax either.
+   */
+  readonly visibleNames?: readonly string[];
   readonly without: boolean;
   readonly names: readonly string[];
 }

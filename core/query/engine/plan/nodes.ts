@@ -8,6 +8,7 @@
  */
 import { createLabels } from "../../../lib/labels/labels.ts";
 import { isAdditiveOp, pushGrouping } from "../../../logql/stages/sample-extractor.ts";
+import { TRAITS } from "../../../logql/stages/traits.ts";
 import { calculate, isSetOp, type NumberOp, type SetOp } from "../../../logql/syntax/arithmetic.ts";
 import type {
   BinaryExpr,
@@ -22,6 +23,7 @@ import type {
 import { ParseError } from "../../../logql/syntax/errors.ts";
 import { NO_REAL_MATCHER } from "../../../logql/syntax/validate.ts";
 import { Bug } from "../../../model/errors.ts";
+import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import type { Labels } from "../../../model/labels.ts";
 import type { Matcher } from "../../../model/matcher.ts";
 import { type LeafSet, ONE_GROUP } from "./scans.ts";
@@ -153,7 +155,12 @@ function buildAggregateNode(expr: VectorAggregation, leaves: LeafSet, need?: Nee
     op,
     ...(parameter === undefined ? {} : { parameter }),
     grouping,
-    inner: buildNeededNode(pushGrouping(expr) ?? expr.inner, leaves, getInnerNeed(expr, need)),
+    inner: buildNeededNode(
+      pushGrouping(expr) ?? expr.inner,
+      leaves,
+      getInnerNeed(expr, need),
+      GROUPING_OPS.has(op) && !grouping.without ? grouping.names : undefined,
+    ),
   };
 }
 
@@ -175,18 +182,36 @@ function keepNeeded(names: readonly string[], need: Need): string[] {
 /**
  * Passes a need down to the range aggregation, which then tracks fewer labels, as in
  * `count(count by (a) (…))`, `max(max_over_time(…))` and `sum(rate(…) * 60)`. Unlike a `by` on the
- * range aggregation, this does not change what parsers extract or which lines fail.
+ * range aggregation, this does not change what parsers extract or which lines fail. Where no series
+ * can be merged, the parent may still read only `visibleNames`.
  */
-function buildNeededNode(expr: MetricExpr, leaves: LeafSet, need: Need | undefined): VectorNode {
+function buildNeededNode(
+  expr: MetricExpr,
+  leaves: LeafSet,
+  need: Need | undefined,
+  visibleNames?: readonly string[],
+): VectorNode {
   if (expr.kind === "vector-aggregation") return buildAggregateNode(expr, leaves, need);
   // Sharing a leaf, as a total does with its parts, is cheaper than a second one with fewer labels.
-  const output = expr.kind === "range" && need && !leaves.has(expr) && findOutput(expr, need);
+  const output =
+    expr.kind === "range" &&
+    !leaves.has(expr) &&
+    ((need && findOutput(expr, need)) ?? (visibleNames && hideOtherLabels(expr, visibleNames)));
   if (output) return { kind: "leaf", leaf: leaves.add(expr, output) };
-  if (expr.kind === "binary" && need?.merge === "sum" && (expr.op === "*" || expr.op === "/")) {
+  if (
+    expr.kind === "binary" &&
+    (need?.merge === "sum" || visibleNames) &&
+    (expr.op === "*" || expr.op === "/")
+  ) {
     const side = expr.op === "*" && expr.left.kind === "literal" ? "left" : "right";
     const [factor, vector] = side === "left" ? [expr.left, expr.right] : [expr.right, expr.left];
     if (factor.kind === "literal" && vector.kind === "range" && isRegular(factor.value)) {
-      const inner = buildNeededNode(vector, leaves, need);
+      const inner = buildNeededNode(
+        vector,
+        leaves,
+        need?.merge === "sum" ? need : undefined,
+        visibleNames,
+      );
       return { kind: "scalar", op: expr.op, bool: expr.bool, scalar: factor.value, side, inner };
     }
   }
@@ -212,6 +237,25 @@ function findOutput({ op, grouping, range }: RangeAggregation, need: Need): Grou
     return { without: false, names: need.names.filter((name) => name !== range.unwrap?.name) };
   const names = keepNeeded(grouping.names, need);
   return names.length < grouping.names.length ? { without: false, names } : undefined;
+}
+
+/** Without a parser, or after `keep`, the series are few and their labels cheap. */
+function hideOtherLabels(
+  { op, grouping, range }: RangeAggregation,
+  names: readonly string[],
+): Grouping | undefined {
+  const last = range.log.stages.findLast(({ kind }) => kind === "keep" || TRAITS[kind].isParser);
+  if (
+    grouping !== undefined ||
+    op === "absent_over_time" ||
+    last === undefined ||
+    last.kind === "keep"
+  )
+    return undefined;
+  if (names.some((name) => name.startsWith("__")) || !FAST_PATHS.seriesDigests.take())
+    return undefined;
+  const visibleNames = [...new Set(names)].filter((name) => name !== range.unwrap?.name);
+  return { without: true, names: range.unwrap ? [range.unwrap.name] : [], visibleNames };
 }
 
 function buildBinaryNode({ op, bool, matching, ...sides }: BinaryExpr, leaves: LeafSet): Node {

@@ -261,7 +261,7 @@ export class ColumnPipeline implements FieldReader {
       (stream) => this.#states.push(new StreamState(this.#runner, stream, projection)) - 1,
       required === "all" ? consumer.usage.inspected : required,
     );
-    this.#lacksKeptLabels = required !== "all" && projection.kind !== "by";
+    this.#lacksKeptLabels = required !== "all" && metric?.output?.without !== false;
     this.#unwrap = unwrap && new UnwrapValue(unwrap, names);
     const trackedName = unwrap?.name ?? metric?.ranking?.label;
     this.#trackedId = trackedName === undefined ? -1 : names.id(trackedName);
