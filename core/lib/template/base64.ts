@@ -22,6 +22,12 @@ export function decodeBase64(text: string): string {
   return rawText(Uint8Array.from(binary, (char) => char.charCodeAt(0)));
 }
 
+/** Like `decodeBase64`, but the padding may be missing, as it is in a JWT. */
+export function decodeUnpaddedBase64(text: string): string {
+  const padded = text + "=".repeat(-text.replace(/[\r\n]/g, "").length & 3);
+  return decodeBase64(!text.includes("=") && findInvalidByte(rawBytes(padded)) < 0 ? padded : text);
+}
+
 function latin1(bytes: Uint8Array): string {
   let text = "";
   for (const byte of bytes) text += String.fromCharCode(byte);

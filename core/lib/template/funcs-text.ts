@@ -4,7 +4,7 @@ import { GoError } from "../go/go-error.ts";
 import { toLower, toTitle, toUpper } from "../go/letter-case.ts";
 import { trimSpace } from "../go/space.ts";
 import { lineLevel } from "../log-format/line-level.ts";
-import { decodeBase64, encodeBase64 } from "./base64.ts";
+import { decodeUnpaddedBase64, encodeBase64 } from "./base64.ts";
 import { byteSize, sliceBytes } from "./byte-text.ts";
 import { escapeQuery, unescapeQuery } from "./escape.ts";
 import { countMatches, replaceMatches } from "./funcs-regex.ts";
@@ -57,7 +57,7 @@ export const TEXT_FUNCTIONS: FunctionTable = {
   alignLeft: defineAlign((runes, count) => runes.slice(0, count), "end"),
   alignRight: defineAlign((runes, count) => runes.slice(-count), "start"),
   b64enc: define(["string"], ([text]) => encodeBase64(text)),
-  b64dec: define(["string"], ([text]) => decodeBase64(text)),
+  b64dec: define(["string"], ([text]) => decodeUnpaddedBase64(text)),
   urlencode: define(["string"], ([text]) => escapeQuery(text)),
   urldecode: define(["string"], ([text]) => unescapeQuery(text)),
   regexReplaceAll: define(["string", "string", "string"], ([pattern, text, replacement], context) =>

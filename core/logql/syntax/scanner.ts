@@ -200,6 +200,8 @@ export function isDigit(char: string): boolean {
 
 /** The part of the scanner that number scanning uses. */
 interface NumberScanner {
+  readonly text: string;
+  readonly index: number;
   /** The next character, "" at the end. */
   readonly char: string;
   advance(): void;
@@ -255,6 +257,9 @@ function scanNumber(
 function scanExponent(scanner: NumberScanner, prefix: string): boolean {
   const letter = scanner.char.toLowerCase();
   if (letter !== "e" && letter !== "p") return false;
+  // In `1PB` and `1PiB`, the letter starts a unit.
+  if (prefix !== "x" && ["PB", "PiB"].some((unit) => scanner.text.startsWith(unit, scanner.index)))
+    return false;
   if (letter === "e" && prefix !== "" && prefix !== "0") {
     scanner.fail(`'${scanner.char}' exponent requires decimal mantissa`);
   } else if (letter === "p" && prefix !== "x") {

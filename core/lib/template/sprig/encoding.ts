@@ -10,10 +10,13 @@ import { sha3_256 } from "@noble/hashes/sha3.js";
 import { rawBytes, rawText } from "../../bytes/raw-text.ts";
 import { sha256 } from "../../bytes/sha256.ts";
 import { toHex } from "../../bytes/text.ts";
+import { decodeBase64 } from "../base64.ts";
 import { byteSize } from "../byte-text.ts";
 import { define, type FunctionTable } from "../functions.ts";
 
 export const SPRIG_ENCODING: FunctionTable = {
+  // Unlike that of LogQL, it requires the padding.
+  b64dec: define(["string"], ([text]) => decodeBase64(text)),
   Hash: define(["string", "string"], ([salt, text]) => toHex(sha3_256(rawBytes(salt + text)))),
   Sha2Hash: define(["string", "string"], ([salt, text]) => toHex(sha256(rawBytes(salt + text)))),
   sha1sum: define(["string"], ([text]) => toHex(sha1(rawBytes(text)))),

@@ -213,6 +213,7 @@ function reduceValues(op: string, values: readonly number[]): number {
     case "count":
       return values.length;
     case "avg":
+      if (!values.every(Number.isFinite)) return values.reduce((sum, value) => sum + value);
       return values.reduce((mean, value, index) => mean + (value - mean) / (index + 1));
     case "min":
       return values.reduce((a, b) => (b < a || Number.isNaN(a) ? b : a));

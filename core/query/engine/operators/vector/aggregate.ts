@@ -33,11 +33,9 @@ interface Reducer {
   readonly needsSquares?: boolean;
 }
 
-/**
- * Updates a running mean. As in Loki, any value that follows an infinite one makes it NaN, which
- * differs from `avg_over_time`.
- */
-const mean: Reducer["update"] = (running, value, count) => running + (value - running) / count;
+/** Updates a running mean. An infinite one stays so, unless NaN or the opposite infinity follows. */
+const mean: Reducer["update"] = (running, value, count) =>
+  Number.isFinite(running) ? running + (value - running) / count : running + value;
 
 const COUNT: Reducer = { update: () => 0, finish: (count) => count };
 
