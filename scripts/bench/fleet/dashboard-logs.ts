@@ -192,7 +192,19 @@ function printProxy(traffic: Traffic, time: Date): string {
 
 function printCaddy(traffic: Traffic, time: Date): string {
   const { address, method, host, uri, agent, seconds, bytes, status } = traffic.request();
-  const headers = { Accept: ["text/html"], "User-Agent": [agent] };
+  const sent = {
+    Accept: ["text/html"],
+    "User-Agent": [agent],
+    "Accept-Language": ["en"],
+    Cookie: [],
+    Te: ["trailers"],
+    "Sec-Fetch-Mode": ["cors"],
+    "Sec-Fetch-Dest": ["empty"],
+  };
+  // Caddy prints its headers in the order of a Go map.
+  const pairs: [string, string[]][] = [];
+  for (const pair of Object.entries(sent)) pairs.splice(traffic.int(0, pairs.length), 0, pair);
+  const headers = Object.fromEntries(pairs);
   return JSON.stringify({
     level: "info",
     ts: time.getTime() / 1000,

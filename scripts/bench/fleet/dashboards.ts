@@ -1,6 +1,7 @@
 /**
- * Measures the CPU time of single queries on the logs of dashboard-logs.ts, in three workloads:
- * the shapes of public dashboards, searches as they are typed, and refreshes of instant queries.
+ * Measures the CPU time of single queries on the logs of dashboard-logs.ts, in four workloads:
+ * the shapes of public dashboards on a new and on a warm process, searches as they are typed, and
+ * refreshes of instant queries.
  */
 import { join } from "node:path";
 import { splitInput } from "../../../core/logql/search/input.ts";
@@ -36,7 +37,7 @@ const SETTLE_MS = 50;
 /** Loki's default, which lokits does not assume for a configuration file of unknown age. */
 const SETTINGS = { limits_config: { discover_log_levels: true } };
 
-interface DashboardPlan {
+export interface DashboardPlan {
   readonly pushes: readonly PushBody[];
   /** Unix seconds. */
   readonly end: number;
@@ -62,6 +63,42 @@ export function measureShapes(name: string, subject: Subject, plan: DashboardPla
       session.rows[`${state}, first: ${family} CPU ms`] = times[0]!;
       session.rows[`${state}, again: ${family} CPU ms`] = median(times.slice(1));
     }
+  });
+}
+
+/** Adds half as many lines under other job names, on which the server can warm up. */
+export function createWarmPlan(options: DashboardOptions): DashboardPlan {
+  const plan = createHourPlan(options);
+  const { end } = plan;
+  function* generate() {
+    const size = { seed: options.seed + 1, lines: Math.ceil(options.lines / 2) };
+    for (const entry of generateDashboardLogs({ ...size, start: end - HOUR_SECONDS, end }))
+      yield { ...entry, labels: toWarmUpJob(entry.labels) };
+  }
+  return { ...plan, pushes: [...encodePushes(generate()), ...plan.pushes] };
+}
+
+export function toWarmUpJob(text: string): string {
+  return text.replace(/\bjob\s*=\s*"/g, "$&warm-up-");
+}
+
+/** Asks each shape once, after the server has answered all of them three times on other lines. */
+export function measureWarmShapes(
+  name: string,
+  subject: Subject,
+  plan: DashboardPlan,
+  folder: string,
+) {
+  const shapes = selectFamilies(SHAPES, plan);
+  return new Session(name, subject, plan, folder).runOnBothStates(async (session, state) => {
+    const ask = (family: string, text: QueryText, step: number) =>
+      session.ask(createQuery(family, text, { end: plan.end, range: HOUR_SECONDS - step, step }));
+    for (const step of SHAPE_STEPS)
+      for (const [family, [logql, logsql]] of shapes)
+        await ask(family, [toWarmUpJob(logql), toWarmUpJob(logsql)], step);
+    await session.push([]);
+    for (const [family, text] of shapes)
+      session.rows[`${state}, warm: ${family} CPU ms`] = await ask(family, text, SHAPE_STEPS[0]!);
   });
 }
 
@@ -155,13 +192,13 @@ function selectFamilies<T>(table: Readonly<Record<string, T>>, { only }: Dashboa
 }
 
 /** The times are in seconds. */
-function createQuery(
+export function createQuery(
   family: string,
   texts: QueryText,
   { end, range, step }: { end: number; range: number; step: number },
 ): Query {
   const [logql, logsql] = texts.map((text) =>
-    text.replace("$step", `${step}s`).replace("$range", `${range}s`),
+    text.replaceAll("$step", `${step}s`).replaceAll("$range", `${range}s`),
   );
   const instant = texts[0].includes("$range");
   return {
@@ -176,7 +213,7 @@ function createQuery(
 }
 
 /** One server with the plan's logs, and its measurements. */
-class Session {
+export class Session {
   readonly rows: Rows = {};
   readonly answers: QueryMeasurement[] = [];
   /** The answers to queries that other servers do not get. */

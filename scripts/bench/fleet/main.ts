@@ -14,13 +14,16 @@ import { runCluster } from "./cluster-workload.ts";
 import {
   createHourPlan,
   createRefreshPlan,
+  createWarmPlan,
   type DashboardOptions,
   measureRefreshes,
   measureSearches,
   measureShapes,
+  measureWarmShapes,
 } from "./dashboards.ts";
 import { measureLive } from "./live.ts";
 import { createLivePlan } from "./live-plan.ts";
+import { createOwnPlan, measureOwnLogs, type OwnPlan } from "./own-logs.ts";
 import { type Column, findProblems, formatTable } from "./report.ts";
 import { type StoredPlan, StoredRun } from "./stored.ts";
 import { StoredLoad } from "./stored-load.ts";
@@ -34,7 +37,7 @@ const USAGE = `Usage: npm run bench -- [options]
 Runs each workload on each server, and prints the ratios. Exits with 1 if a
 query fails, or if answers of lokits and Loki differ.
 
-  --workload LIST  of those below; default: all but dense and month
+  --workload LIST  of those below; default: all but dense, month, warm, own
   --seed N         default: a new one
   --only REGEX     only these query families
   --peer PROGRAM   VictoriaLogs, always on disk; default: victoria-logs
@@ -69,9 +72,16 @@ wide: many tenants, and many streams in memory
   --streams N      default: 50000
 
 shapes: the queries of public dashboards, on recent and on stored lines
+warm: the same, after the server has answered them on other lines
 searches: searches as they are typed, and the LogQL that an expert would write
 refresh: instant queries over 6 hours, asked again every 30 seconds
   --lines N        default: a million
+
+own: your logs and LogQL queries; not on VictoriaLogs
+  --logs DIR       NAME.log is the stream {job="NAME"}. Files that end in .logql
+                   have a query on each line, with [$step] for a graph or
+                   [$range] for an instant query. Makes this the default
+  --lines N        cut or repeat each log to N lines
 
 cluster: one process, the reference roles, the chart, and Loki's roles
   --rate N         lines a second; default: 30
@@ -87,6 +97,7 @@ const options = {
   tenants: stringOption,
   streams: stringOption,
   loki: stringOption,
+  logs: stringOption,
   seed: stringOption,
   days: stringOption,
   lines: stringOption,
@@ -121,7 +132,11 @@ const streams = integerFlag("streams", 50_000, 1e6);
 const only = new RegExp(flags.only ?? "");
 const workloads =
   flags.workload?.split(",").map(parseWorkloadName) ??
-  WORKLOADS.filter((name) => name !== "dense" && name !== "month");
+  WORKLOADS.filter((name) =>
+    flags.logs === undefined ? !["dense", "month", "warm", "own"].includes(name) : name === "own",
+  );
+if (workloads.includes("own") !== (flags.logs !== undefined))
+  exitWithUsageError("--logs and the workload own need each other");
 const subjects = await openSubjects();
 const folder = mkdtempSync(join(tmpdir(), "lokits-bench-"));
 const readStealTime = createStealMeter();
@@ -140,6 +155,8 @@ const runners = {
   }),
   wide: runWide,
   shapes: createDashboardRunner(createHourPlan, measureShapes),
+  warm: createDashboardRunner(createWarmPlan, measureWarmShapes),
+  own: runOwn,
   searches: createDashboardRunner(createHourPlan, measureSearches),
   refresh: createDashboardRunner(createRefreshPlan, measureRefreshes),
   cluster: (folder: string) => {
@@ -194,6 +211,18 @@ function createStoredRunner(defaults: StoredDefaults) {
 async function* runWide(folder: string): AsyncGenerator<Column> {
   const plan = createWidePlan({ seed, tenants, streams, nowMs: Date.now() });
   for (const [name, subject] of subjects) yield await measureWide(name, subject, plan, folder);
+}
+
+async function* runOwn(folder: string): AsyncGenerator<Column> {
+  const lines = flags.lines === undefined ? undefined : integerFlag("lines", 1, 1e8);
+  let plan: OwnPlan;
+  try {
+    plan = createOwnPlan({ folder: flags.logs!, lines, only, nowMs: Date.now() });
+  } catch (error) {
+    exitWithUsageError(`--logs: ${(error as Error).message}`);
+  }
+  for (const [name, subject] of subjects)
+    if (!(subject instanceof VictoriaLogs)) yield await measureOwnLogs(name, subject, plan, folder);
 }
 
 function createDashboardRunner<Plan>(
@@ -259,7 +288,7 @@ function parseWorkloadName(text: string): WorkloadName {
 
 /** Returns the VictoriaLogs to compare with, or undefined if it is disabled or not installed. */
 function findPeer(): VictoriaLogs | undefined {
-  if (flags["no-peer"]) return undefined;
+  if (flags["no-peer"] || workloads.join() === "own") return undefined;
   const program = Bun.which(flags.peer ?? "victoria-logs");
   if (program !== null) return new VictoriaLogs(program);
   if (flags.peer !== undefined) exitWithUsageError(`${flags.peer} is not an executable`);

@@ -14,6 +14,8 @@ export const WORKLOADS = [
   "month",
   "wide",
   "shapes",
+  "warm",
+  "own",
   "searches",
   "refresh",
   "cluster",
@@ -76,6 +78,8 @@ const FIGURES: Record<WorkloadName, readonly Figure[]> = {
     },
   ],
   shapes: ["recent, first", "stored, first", "recent, again", "stored, again"].map(compareGroup),
+  warm: ["recent, warm", "stored, warm"].map(compareGroup),
+  own: ["new", "warm"].flatMap((group) => [compareGroup(group), compareAllQueries(group)]),
   searches: ["recent, written", "stored, written"].map(compareGroup),
   refresh: ["first", "refreshed"].map(compareGroup),
   cluster: [
@@ -146,6 +150,21 @@ function compareGroup(group: string): Figure {
     title: `${group}, CPU`,
     compare: (ours, theirs) =>
       summarizeRatios(getGroup(ours.rows, group), getGroup(theirs.rows, group)),
+  };
+}
+
+function compareAllQueries(group: string): Figure {
+  return {
+    title: `${group}, CPU of all queries`,
+    compare(ours, theirs) {
+      const theirMs = getGroup(theirs.rows, group);
+      const ratios = Array.from(
+        getGroup(ours.rows, group),
+        ([family, ms]) => ms / theirMs.get(family)!,
+      );
+      const slower = ratios.filter((ratio) => ratio > 1).length;
+      return `geometric mean ${Math.exp(mean(ratios.map(Math.log))).toFixed(2)}, slower on ${slower} of ${ratios.length}`;
+    },
   };
 }
 
