@@ -20,3 +20,10 @@ test("1,000 damaged exports cause no crash or hang", { timeout: 300_000 }, async
   assert.deepEqual([crashes, hangs], [[], []], `seed ${seed}`);
   assert.ok(outcomes["read"]! > 500, "too few inputs are readable");
 });
+
+test("the scanners agree with the stages on 200 blocks of damaged lines", {
+  timeout: 300_000,
+}, async () => {
+  const { outcomes, crashes, hangs } = await fuzz({ target: "scanners", seed: 1, count: 200 });
+  assert.deepEqual([crashes, hangs, outcomes], [[], [], { equal: 200 }]);
+});

@@ -1,6 +1,7 @@
 /**
  * Fuzzes the query language for crashes and hangs: `bun scripts/stress/fuzz.ts --count 1000000 --seed 1`.
- * With `--target exports` it fuzzes the readers of exported logs.
+ * With `--target exports` it fuzzes the readers of exported logs, and with `--target scanners` the JSON
+ * and logfmt scanners.
  * The seed and index determine each input, so `--first 4711 --count 1` reproduces one.
  *
  * An input that takes over a second of CPU time counts as a hang; wall time is unreliable on a
@@ -14,12 +15,17 @@ import {
   generateDamagedExport,
   runExportFuzzCase,
 } from "../../core/analysis/logfile/records/testing/generated-exports.ts";
+import {
+  generateDamagedLines,
+  runScannerFuzzCase,
+} from "../../core/query/engine/operators/text/testing/scanner-fuzz.ts";
 import { runFuzzCase } from "../../core/query/engine/testing/fuzz.ts";
 import { generateFuzzText } from "../../core/query/engine/testing/fuzz-text.ts";
 
 const TARGETS = {
   logql: { generate: generateFuzzText, run: runFuzzCase },
   exports: { generate: generateDamagedExport, run: runExportFuzzCase },
+  scanners: { generate: generateDamagedLines, run: runScannerFuzzCase },
 };
 type Target = keyof typeof TARGETS;
 
@@ -189,7 +195,7 @@ async function main(): Promise<void> {
   const count = Number(values.count);
   const first = Number(values.first);
   console.log(`seed ${seed}`);
-  if (!(values.target in TARGETS)) throw new Error("--target must be logql or exports");
+  if (!(values.target in TARGETS)) throw new Error("--target must be logql, exports or scanners");
   const options = { target: values.target as Target, seed, count, first, log: console.log };
   const { outcomes, crashes, hangs } = await fuzz(options);
   console.log(outcomes);

@@ -121,6 +121,8 @@ interface StreamProfile {
   readonly lines: number;
   readonly quirks: readonly Quirk[];
   readonly fillerWords?: number;
+  /** Whether each line has its fields in another order, as when a logger prints a hash map. */
+  readonly isShuffled?: boolean;
 }
 
 /**
@@ -147,6 +149,13 @@ export function generateData(seed: number, maxLines = Infinity): Dataset {
     addStream(format, { formats, lines: 2500, quirks: [] });
     addStream(format, { formats, lines: 600, quirks: ["empty", "missing"] });
     addStream(format, { formats, lines: 600, quirks: ["backslash"] });
+    addStream(format, { formats, lines: 400, quirks: [], isShuffled: true });
+    addStream(`odd-${format}`, {
+      formats,
+      lines: 300,
+      quirks: ["numbers", "collisions"],
+      isShuffled: true,
+    });
     // Give each stream only a few quirks. With many, queries would fall back to scanning and leave
     // the index untested.
     for (const quirk of QUIRKS)
@@ -160,7 +169,12 @@ export function generateData(seed: number, maxLines = Infinity): Dataset {
   }
   for (const format of ["access", "packed", "text", "docker", "cri"] as const) {
     addStream(format, { formats: [format], lines: 600, quirks: [] });
-    addStream(format, { formats: [format], lines: 400, quirks: ["unicode", ...someQuirks()] });
+    addStream(format, {
+      formats: [format],
+      lines: 400,
+      quirks: ["unicode", ...someQuirks()],
+      isShuffled: true,
+    });
   }
   const formats = ["json", "logfmt", "access", "text"] as const;
   for (let count = 0; count < 2; count++)
@@ -223,7 +237,8 @@ function generateEntries(random: Random, profile: StreamProfile): Entry[] {
   const seen = new Set<string>();
   return generateTimes(random, profile.lines).flatMap((time) => {
     const format = drawsQuirk("foreign") ? "text" : random.pick(profile.formats);
-    const pairs = generateFields(random, drawsQuirk);
+    const fields = generateFields(random, drawsQuirk);
+    const pairs = profile.isShuffled ? random.shuffle(fields) : fields;
     const fillerWords = Array.from({ length: profile.fillerWords ?? 0 }, () =>
       random.pick(["lorem", "ipsum", "dolor"]),
     );
@@ -355,6 +370,11 @@ const LINE_FORMATTERS: Record<
         text = `"\\u00${text.charCodeAt(1).toString(16)}${text.slice(2)}`;
       return name === "req_cost" ? `"req":{"cost":${text}}` : `"${name}":${text}`;
     });
+    if (random.chance(0.3)) {
+      const { user, status } = Object.fromEntries(pairs);
+      const headers = Object.entries({ "X-User": [user], Via: [{ status }, 2], Cookie: [] });
+      members.push(`"headers":${JSON.stringify(Object.fromEntries(random.shuffle(headers)))}`);
+    }
     if (!isOdd) return `{${members.join(",")}}`;
     members.splice(random.int(0, members.length), 0, random.pick(ODD_JSON));
     const prefix = random.pick(["", " "]);

@@ -77,6 +77,15 @@ const RARE_NAMES = [
   "level_name",
   "__error__",
 ];
+const ARRAY_PATHS = [
+  'headers["X-User"][0]',
+  "headers.Via[0].status",
+  "headers.Via[1]",
+  "headers.Via",
+  "headers.Cookie",
+  "req",
+  "tags[1].b",
+];
 const COMPARISONS = [">", ">=", "<", "<=", "==", "!="];
 const EXTRACTION_REGEXES = [
   "(?P<status>[245]0\\d)",
@@ -507,7 +516,11 @@ class QueryGenerator {
         return sequence(
           " | json",
           this.#maybe(0.06, () => " --arrays"),
-          this.#maybe(0.15, extractions),
+          this.#maybe(0.2, () =>
+            random.chance(0.7)
+              ? extractions()
+              : ` ${this.#focusLabel}=${quote(random.pick(ARRAY_PATHS))}, ${field()}`,
+          ),
         );
       case "logfmt":
         return sequence(
@@ -549,6 +562,8 @@ class QueryGenerator {
         `{{if eq .${a} ""}}1{{else}}2{{end}}`,
         `{{div 100 (len .${a})}}`,
         "{{__line__ | trunc 12}}",
+        `{{regexReplaceAll "^(..).*" .${a} "$1"}}`,
+        `{{$v := .${a}}}{{with $v}}{{.}}{{else}}{{$.${b}}}.5{{end}}`,
         "{{len __line__}}",
         `{{index . "${a}"}}`,
         "{{__timestamp__ | unixEpoch | trunc 7}}",
@@ -731,8 +746,8 @@ class QueryGenerator {
       const parameter = op === "quantile" ? `${random.pick([0, 0.5, 0.95, 1])}, ` : "";
       const tree = sequence(`${op}_over_time(${parameter}`, this.#unwrappedRange(), ")");
       const precision = /avg|std/.test(op) ? "rounded" : "exact";
-      if (random.chance(0.85)) return { tree: sequence(tree, this.#grouping()), precision };
-      return this.#aggregate({ tree, precision }, random.pick(["min", "max", "sum"]));
+      if (random.chance(0.75)) return { tree: sequence(tree, this.#grouping()), precision };
+      return this.#aggregate({ tree, precision }, random.pick(["min", "max", "sum", "avg"]));
     };
     const sum = (op: string) =>
       grouped({ tree: sequence(op, "(", this.#unwrappedRange(), ")"), precision: "rounded" });

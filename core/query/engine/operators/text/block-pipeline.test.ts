@@ -3,83 +3,14 @@
 import assert from "node:assert/strict";
 import { afterEach, test } from "node:test";
 import { rounds } from "../../../../../fixtures/rounds.ts";
-import { portableSearch } from "../../../../lib/bytes/search.ts";
-import { LabelSet } from "../../../../logql/stages/label-set.ts";
-import {
-  compileExtractor,
-  type ExtractorOptions,
-} from "../../../../logql/stages/sample-extractor.ts";
-import type { LogExpr } from "../../../../logql/syntax/ast.ts";
-import { parseQuery } from "../../../../logql/syntax/parse.ts";
-import type { Block, StreamBlock } from "../../../../model/block.ts";
-import { DEFAULT_LIMITS } from "../../../../model/default-limits.ts";
 import { configureFastPaths } from "../../../../model/fast-paths.ts";
-import type { Labels } from "../../../../model/labels.ts";
 import { Random } from "../../../../sim/random.ts";
-import { planMetricScan } from "../../plan/physical.ts";
-import { type MetricPlan, makePlan } from "../../plan/plan.ts";
-import { withRanking } from "../../plan/ranking.ts";
-import { blockOf } from "../../scan/memory-scanner.ts";
-import { createStoppedClock } from "../../testing/evaluate.ts";
-import { LinePipeline } from "../pipeline.ts";
-import { BlockPipeline } from "./block-pipeline.ts";
+import { createBlock, extractBothWays, listLines } from "./testing/both-ways.ts";
 import { WrappedLogs } from "./testing/wrapped-logs.ts";
 
-const CONTEXT = { search: portableSearch, clock: createStoppedClock(0n) };
 const STREAM = { labels: [], fingerprint: 0n };
-const INVALID_BYTES = new Map([
-  ["~".charCodeAt(0), 0xff],
-  ["^".charCodeAt(0), 0xc3],
-]);
 
 afterEach(() => configureFastPaths(""));
-
-function createBlock(lines: readonly string[], getMetadata = (): Labels => []): Block {
-  const block = blockOf(
-    lines.map((line, row) => ({ time: BigInt(row), line, metadata: getMetadata() })),
-  );
-  return { ...block, text: block.text.map((byte) => INVALID_BYTES.get(byte) ?? byte) };
-}
-
-/** Returns the samples with and without the columns, and the rows that those decided. */
-function extractBothWays(query: string, inputs: readonly StreamBlock[]) {
-  const params = { start: 0n, end: 0n, step: 1n, interval: 0n, limit: 1, instant: true };
-  const expr = parseQuery(query);
-  const { scans, leaves, steps, root } = makePlan(expr, {
-    ...params,
-    direction: "forward",
-    limits: DEFAULT_LIMITS,
-  }) as MetricPlan;
-  const consumer = withRanking(planMetricScan({ scan: scans[0]!, leaves, steps }), root)
-    .consumers[0]!;
-  const extract = (precompute?: ExtractorOptions["precompute"]) => {
-    const options = { ...consumer, ...CONTEXT, keepsFailures: true, precompute };
-    const extractor = compileExtractor(consumer.aggregation, options);
-    return inputs.flatMap(({ stream, block }) => {
-      const { rows, labels, values } = extractor
-        .forStream(stream)
-        .run(block, { first: 0, end: block.rows });
-      return Array.from(rows, (row, index) => {
-        const { key } = labels instanceof LabelSet ? labels : labels[index]!;
-        return `${row} ${key} ${values[index]}`;
-      });
-    });
-  };
-  const columns = new BlockPipeline(consumer, CONTEXT);
-  let decided = 0;
-  const actual = extract((stream, block, rows) => {
-    const result = columns.run(stream, block, rows);
-    for (const tuple of result?.tuples ?? [])
-      if (typeof result!.outcomes[tuple] === "object") decided++;
-    return result;
-  });
-  return { actual, expected: extract(), decided };
-}
-
-function listLines(log: string, input: StreamBlock): string[] {
-  const matched = new LinePipeline(parseQuery(log) as LogExpr, CONTEXT).runSync(input);
-  return Array.from(matched.rows, (row, index) => `${row} ${matched.labelsOf(index).key}`);
-}
 
 test("any pipeline has the same samples and lines from columns as row by row", () => {
   let samples = 0;
@@ -193,4 +124,38 @@ test("lines beyond a window's size, depth or steps are left to the stages", () =
     assert.deepEqual(actual, expected);
     assert.equal(decided, decidedRows, stages);
   }
+});
+
+test("a line past the scanners' depth or number of members costs only itself", () => {
+  const nest = (depth: number) => `{"a":1,"b":${'{"c":'.repeat(depth - 1)}1${"}".repeat(depth)}`;
+  const unusedKeys = Array.from({ length: 3000 }, (_, key) => `"k${key}":1`);
+  const cases = [
+    ["json", nest(32), 1],
+    ["json", nest(33), 0],
+    ["json", nest(50_000), 0],
+    ["json", `{${unusedKeys},"a":1}`, 1],
+    ["json", `{${'"a":1,'.repeat(1024)}}`, 1],
+    ["json", `{${'"a":1,'.repeat(1025)}}`, 0],
+    ["json", `{"${"k".repeat(257)}":1}`, 0],
+    ["logfmt", "a=1 ".repeat(1025), 0],
+    ["logfmt a", "a=1 ".repeat(1000) + "word ".repeat(50_000), 0],
+  ] as const;
+  for (const [parser, line, decidedRows] of cases) {
+    const usual = Array(30).fill(parser === "json" ? '{"a":2}' : "a=2");
+    const block = createBlock([...usual, line, ...usual]);
+    const query = `sum by (a) (count_over_time({app="x"} | ${parser} [1m]))`;
+    const { actual, expected, decided } = extractBothWays(query, [{ stream: STREAM, block }]);
+    assert.deepEqual(actual, expected);
+    assert.equal(decided, 60 + decidedRows, `${parser}, ${line.length} bytes`);
+  }
+});
+
+test("keys that never repeat overflow the scanners' cache without harm", () => {
+  const block = createBlock(
+    Array.from({ length: 20_000 }, (_, row) => `{"key${row}":1,"b":{"a":${row % 3}}}`),
+  );
+  const query = 'sum by (b_a) (count_over_time({app="x"} | json [1m]))';
+  const { actual, expected, decided } = extractBothWays(query, [{ stream: STREAM, block }]);
+  assert.deepEqual(actual, expected);
+  assert.equal(decided, block.rows);
 });

@@ -1,0 +1,62 @@
+/** The fuzzer's target for the JSON and logfmt scanners: damaged lines, compared with the stages. */
+import assert from "node:assert/strict";
+import { configureFastPaths } from "../../../../../model/fast-paths.ts";
+import { compareFields } from "../../../../../storage/segment/testing/compare.ts";
+import { indexChunks, toEntries } from "../../../../../storage/segment/testing/segments.ts";
+import { createBlock, extractBothWays, listLines } from "./both-ways.ts";
+import { WrappedLogs } from "./wrapped-logs.ts";
+
+const INSERTIONS = [...'{}[]",:= \t\\~^', "", "", '{"a":', "a=1 ", "\\u00", "null", '"a":1,'];
+
+export function generateDamagedLines(seed: number, index: number) {
+  const random = new WrappedLogs(Math.imul(seed, 1_000_003) + index);
+  const format = random.format();
+  const lines = random.arrayOf(50, 50, () => {
+    const chars = [
+      ...(random.chance(0.2) ? random.shuffledLine(format.content) : random.line(format)),
+    ];
+    while (random.chance(0.35)) {
+      const insertion = random
+        .pick(INSERTIONS)
+        .repeat(random.chance(0.05) ? random.pick([17, 33, 1100]) : 1);
+      chars.splice(random.int(0, chars.length + 1), random.int(0, 3), insertion);
+    }
+    return chars.join("");
+  });
+  const queries = random.arrayOf(4, 4, () => {
+    const log = `{app="x"} ${random.pipeline(format)}`;
+    return { log, metric: random.metric(log, "[1m]") };
+  });
+  return { lines, labels: random.labels(), queries };
+}
+
+export async function runScannerFuzzCase(
+  seed: number,
+  index: number,
+): Promise<{ kind: "equal" | "crashed"; error?: unknown }> {
+  const { lines, labels, queries } = generateDamagedLines(seed, index);
+  const block = createBlock(lines);
+  const input = { stream: { labels, fingerprint: 0n }, block };
+  try {
+    for (const { log, metric } of queries) {
+      configureFastPaths("textColumns=off");
+      const plainLines = listLines(log, input);
+      configureFastPaths("textColumns.minRows=1");
+      assert.deepEqual(listLines(log, input), plainLines);
+      const { actual, expected } = extractBothWays(metric, [input]);
+      assert.deepEqual(actual, expected);
+    }
+    // The comparison takes `__error__` for the parser's own label.
+    const entries = toEntries(
+      lines
+        .map((_, row) => block.text.subarray(block.starts[row], block.ends[row]))
+        .filter((_, row) => !lines[row]!.includes("__error")),
+    );
+    await compareFields((await indexChunks([entries])).group, entries);
+    return { kind: "equal" };
+  } catch (error) {
+    return { kind: "crashed", error };
+  } finally {
+    configureFastPaths("");
+  }
+}
