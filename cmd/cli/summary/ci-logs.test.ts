@@ -449,3 +449,48 @@ test("a long path gives way to its message, and Vitest's tests are listed once",
   const vitest = summarize("  × cart > adds 5ms\n FAIL  a.test.ts > cart > adds");
   assert.equal(getJsonRecords(vitest, "failed_test").length, 1);
 });
+
+const GRADLE_REPORT = "* What went wrong:\nExecution failed for task ':icons'.";
+/** In each log, the cause is the line that mentions "many icons". */
+const CAUSES = {
+  "the end of Gradle's chain": `${GRADLE_REPORT}\n> Could not pack.\n3 actionable tasks: 3 executed\n   > Too many icons.\n* Try:\n> Run with --scan`,
+  "the error above a chain that gives no reason": `ERROR: too many icons\n${GRADLE_REPORT}\n> A failure occurred while executing Pack\n   > Compilation failed to complete`,
+  "the error of a program that a test ran": `│ Error: too many icons\n${`${FILLER_LINES}\n`.repeat(10)}E   subprocess.CalledProcessError: Command 'pack' returned non-zero exit status 1.`,
+  "the exception that was not handled":
+    "E   KeyError: 1\nDuring handling of the above exception, another exception occurred:\nE   ValueError: too many icons",
+  "the line below a heading":
+    "x Build failed in 2.06s\nerror during build:\ntoo many icons\nThis is unintended.",
+  "a script's line with a cross": "❌ too many icons\nstopping the server",
+  "a finding, and not the command that mends it":
+    "too many icons\nTo address all issues, run:\n  npm run prune",
+  "an error in a failed task of Ansible":
+    'web | FAILED! => {"msg": "too many icons"}\nCRITICAL Ansible return code was 2',
+};
+
+for (const [name, log] of Object.entries(CAUSES))
+  test(`the cause is ${name}`, () => {
+    assert.match(getCauseText(summarize(`${log}\n${GITHUB_STEP_FAILED}`))!, /many icons/);
+  });
+
+test("the script and settings of a step are not its cause", () => {
+  const header = "##[group]Run check\ncheck\nshell: bash\nenv:\n  LEVEL: ERROR\n##[endgroup]";
+  assert.equal(getCauseText(summarize(`${header}\n${GITHUB_STEP_FAILED}`)), GITHUB_STEP_FAILED);
+});
+
+test("a step fails the job even if a masked secret is part of its exit line", () => {
+  for (const secret of ["pl", "1", "code", "Process"]) {
+    const exit = GITHUB_STEP_FAILED.replace(secret, "***");
+    const summary = summarize(`##[group]Run a\nshell: bash\n${exit}\n${GITHUB_JOB_ENDED}`);
+    assert.equal(summary.status, "failed", exit);
+  }
+});
+
+test("a container action, which fails without an exit line, is judged by its output", () => {
+  const judge = (output: string) =>
+    summarize(
+      `##[group]Run acme/check@v1\n##[command]/usr/bin/docker run --name a\n${output}\nPost job cleanup.\n${GITHUB_JOB_ENDED}`,
+    ).verdict;
+  assert.deepEqual(judge(LINT_ERROR), { result: "failed", basis: "guess" });
+  assert.equal(judge("ERROR: no cache").result, "passed");
+  assert.equal(judge(`${LINT_ERROR}\nBUILD SUCCESSFUL`).result, "passed");
+});

@@ -81,7 +81,7 @@ const BOILERPLATE = anyOf(
   /^(?:info Visit https|error Command failed with exit|Node\.js v\d|\(See full trace|Tasks: TOP)/,
   /^\[ERROR\] (?:To see the full|Re-run Maven|For more information|(?:-> )?\[Help \d|After correcting| +mvn |Please refer to)/,
   /^\[\w+\] (?:Total time|Finished at|Final Memory|.* \.+ ?(?:SUCCESS|SKIPPED))/,
-  /^(?:[*>] )?(?:Try:|Run with --|Get more help at|Deprecated Gradle|(?:You can u|U)se '--warning-mode|\d+ actionable task)/,
+  /^(?:[*>] )?(?:Try:|Run with --|Get more help at|Deprecated Gradle|For more on this|Configuration cache entry|(?:You can u|U)se '--warning-mode|\d+ actionable task)/,
   /^g?make(?:\[\d+\])?: (?:Leaving|Entering|\*\*\* Waiting)|^\S+ recipe for target/,
   /^\s*(?:note: (?:This error originates|This is an issue with|run with `RUST_BACK)|hint: See above|\[end of output\]|\[notice\])/,
   // Stack frames.
@@ -126,6 +126,8 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
       RUNNER_FAILURE,
       /^##\[error\](?:Process completed with exit code|.* exited with code|\S+ failed with (?:exit|return) code)/,
       /^##\[error\]The (?:[Oo]peration (?:was|will be) cancel|runner has received|action .*timed out|job .*(?:exceeded|ran longer))/,
+      // GitHub masks a short secret even in its own words.
+      /^##\[error\](?=.*\*\*\*)(?:Process completed .{1,24}|.{1,30} exit code \d+\.)$/,
       /^Error: Process completed with exit code/,
       /^ERROR: (?:Job failed|script returned exit code)/,
       /^(?:[\d:]{8} )?Finished: (?:FAILURE|ABORTED|UNSTABLE)|^Build step .* marked build as failure/,
@@ -198,7 +200,7 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
       /^\s+Failed \S+ \[.*s\]$|^Test Case '.+' failed|^(?:Fail(?:ed|ing) tests|Tests in error):|\.{4}Failed$/,
       /(?:\.\.\. ?|::\S+ )(?:FAIL|ERROR)| FAILED$|<<< (?:FAILURE|ERROR)|\*\*\*Failed/,
       /^(?:──|--) (?:\d+\. )?(?:Failure|Error)|^(?:Failure|Error) (?:→|->) |^• (?:Failure|\[FAILED\])|^\s*\[(?:FAIL|Fail)\] |^\[ +ERROR +\] .* @ \d/,
-      /^\s+\[-\] .* [\d.]+m?s\b/,
+      /^\s+\[-\] .* [\d.]+m?s\b|^\S+ \| (?:FAILED|UNREACHABLE)! => /,
       /^ERROR: \w+ \([\w.]+\)$/,
     ),
   ],
@@ -206,7 +208,7 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
     "exception",
     anyOf(
       /^\s*(?:# |Uncaught |Caused by: )?[\w.$:]*(?:Error|Exception)(?: \[\w+\])?(?: ?:|$)/,
-      /^\s*(?:error|fatal|E): /,
+      /^\s*(?:error|fatal|E): |^error during build:/,
       /^##\[error\]|^npm (?:ERR!|error) /,
       /\([\w:]+Error\)$|^Error in .* :|\bKilled(?:$| {2})|No space left on device/,
       /: (?:command )?not found$/,
@@ -230,7 +232,7 @@ const NONE_FAILED =
  * level above info matches, so extend it when adding a rule.
  */
 const NOTABLE =
-  /err|eror|alert|fail|fata|ftl|warn|wrn|crit|severe|emerg|panic|except|expect|not |unable|denied|refused|timed out|killed|no such|memory|fault|undefined|wrong|exit|aborted|missing|invalid|crashed|mismatch|unstable|no output|no space|exceeded|stopped|halted|dumped|lifecycle|^(?:___|---- |rspec |\*\* |! |Can't|\s+\[-\])|[✗✖✕×✘●]|\.[a-z]\w*:\d+[: ]|^E |^\s*\d+\) |^[EWF<][\d!]|^\d\d-|"level": ?\d|"PRIORITY"|"\$date"/i;
+  /err|eror|alert|fail|fata|ftl|warn|wrn|crit|severe|emerg|panic|except|expect|not |unable|denied|refused|timed out|killed|no such|memory|fault|undefined|wrong|exit|aborted|missing|invalid|crashed|mismatch|unstable|no output|no space|exceeded|stopped|halted|dumped|lifecycle|^(?:___|---- |rspec |\*\* |! |Can't|\s+\[-\])|[✗✖✕×✘●❌]|! =>|\.[a-z]\w*:\d+[: ]|^E |^\s*\d+\) |^[EWF<][\d!]|^\d\d-|"level": ?\d|"PRIORITY"|"\$date"/i;
 const LEVEL_ROLES: Readonly<Record<string, Role>> = {
   warn: "warning",
   error: "error",
@@ -275,23 +277,25 @@ const RELAYED_FAILURE = anyOf(
 /** A report of a failure that has no other words than these gives no reason. */
 const GENERIC_WORDS: ReadonlySet<string> = new Set(
   `a aborting above all an and app are because build builds check checks ci code command compilation
-  compile completed deploy deployment details did done due during err error errors execution exit
+  compile compiler complete completed deploy deployment details did done due during err error errors execution exit
   exited exiting fail failed failure failures fatal finish finished fix for had has have in info
   information job jobs lint linting log logs more ms not occurred of one or other output please previous
   process run s script see some status step task test tests the there to validation waiting warning was
-  were with`.split(/\s+/),
+  were with x`.split(/\s+/),
 );
 /** What tools print after the reason: advice, links, timings and the files that they wrote. */
 const AFTERWORD = anyOf(
   // Quoted source code, and the lines that `docker build` repeats when a command fails.
   /^[\s>]*\d+ \||^\d+\.\d{1,3}(?: |$)|^ > \[.*\] RUN |^\S*Dockerfile\S*:\d+$|^npm notice|^https?:\S+$/,
   /\b(?:[Tt]ry (?:running|again)|[Ff]or (?:more|further) (?:info|details|help)|[Ll]earn more|[Ss]ee (?:also|above|https?:)|[Rr]un [`'"].*[`'"] (?:to|for) )| --help\b/,
+  /^To \w.*, (?:run|use)\b|^\s+(?:npm|npx|yarn|pnpm|pip|cargo|flutter) [a-z]|^\s*💡/,
   /^\W*(?:[Hh]int|[Hh]elp|[Nn]ote|[Tt]ip|[Uu]sage|Duration|Time|Elapsed(?: time)?):|^\W*(?:Done|Finished|Completed) in \d|^Wrote /,
 );
 const BARE_HEADING = anyOf(
   /^\W*(?:\d+\) )?(?:Failure|FAILURE|[Ee]rror|ERROR|What went wrong|Caused by):$/,
   /^(?:\[\w+\] )?(?:\S*(?:Error|Exception): [\w ]{1,30} failed|error during build|.*[Bb]uild failed with \d+ errors?|Fail(?:ed|ing) tests):$/,
   /^Execution failed for task '[^']*'\.$|^\.\/\S+$/,
+  /^\s*> (?:\w+ ){1,3}failed$|^\s*> .*:$/,
 );
 /** Progress and success, in lines that have no role. */
 const PASSING = anyOf(
@@ -417,6 +421,7 @@ function roleByWords(text: string, storedLevel: string): Role {
   const role = LEVEL_ROLES[level || storedLevel];
   const isTag = level === "" || LEVEL_TAG.test(text);
   if (role !== undefined && isTag) return role;
+  if (/^\s*❌/.test(text) && !NONE_FAILED.test(text)) return "suspect";
   // An upper-case FAIL is suspect, unless the line has a count of zero.
   if (level === "" && /\sFAIL(?:ED|URE)?(?:$|[:! ])/.test(text) && !/\b0\b/.test(text))
     return "suspect";

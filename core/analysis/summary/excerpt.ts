@@ -55,9 +55,9 @@ export class Excerpt {
       if (text.trim() !== "") this.append({ text, position: line.position });
   }
 
-  /** Returns the same lines as an excerpt of the next line, if there is one. */
-  advance(): Excerpt {
-    const [next, ...rest] = this.after;
+  /** Returns the same lines as an excerpt of `after[index]`, without those in between. */
+  advance(index: number): Excerpt {
+    const [next, ...rest] = this.after.slice(index);
     if (next === undefined) return this;
     const excerpt = new Excerpt([...this.before, this.line], next, this.timeMs);
     excerpt.after.push(...rest);

@@ -79,6 +79,14 @@ const JOB_EXIT =
 const LIST_HEADING =
   /^(?:Pending:|Failures:|Finished in |OK, but|FAILURES!|There (?:was|were) \d+ [a-z ]+:$)/;
 
+const NEW_STEP = {
+  isScript: false,
+  isContainer: false,
+  isSkipped: false,
+  hasAnnotation: false,
+  isPastHeader: false,
+};
+
 /** Call `add` with each line and `startStep` between steps, then `finish` for the report. */
 export class Job {
   errors = 0;
@@ -88,13 +96,15 @@ export class Job {
    * Facts about the current step. On GitHub Actions, `isScript` means that it runs a shell script
    * rather than an action, and `hasAnnotation` that it printed `##[error]`.
    */
-  #step = { isScript: false, isSkipped: false, hasAnnotation: false };
+  #step = { ...NEW_STEP };
   readonly #failedSteps: Explanation[] = [];
   #laterStepCount = 0;
   /** Set within Jenkins's `parallel`, whose branches share the log, until one of them fails. */
   #parallel: { best?: Explanation | undefined } | undefined;
   /** The first GitHub Actions step that failed with `##[error]` but no exit code. */
   #failedActionStep: Explanation | undefined;
+  /** An action that runs in a container fails without any line of the runner. */
+  #failedContainerStep: Explanation | undefined;
   /** The last named step that was neither skipped nor a cleanup step. */
   #lastStep: Explanation | undefined;
   #highestScoringStep: Explanation | undefined;
@@ -123,7 +133,7 @@ export class Job {
   startStep(labels: Labels): void {
     this.#endStep();
     this.#stepCauses = new CauseRanker(labels);
-    this.#step = { isScript: false, isSkipped: false, hasAnnotation: false };
+    this.#step = { ...NEW_STEP };
   }
 
   add(line: ClassifiedLine): void {
@@ -133,8 +143,9 @@ export class Job {
     const isJson = text.charCodeAt(0) === OPEN_BRACE;
     if (!isJson) {
       this.#step.isScript ||= text.startsWith("shell: ");
-      this.#step.hasAnnotation ||= ERROR_ANNOTATION.test(text);
-      if (text === "[Pipeline] parallel") this.#parallel = {};
+      if (text.startsWith("##[")) this.#readRunnerLine(text);
+      else if (text.startsWith("During handling of the above")) this.#stepCauses.markHandled();
+      else if (text === "[Pipeline] parallel") this.#parallel = {};
       else if (text === "[Pipeline] // parallel") this.#parallel = undefined;
       else if (text.startsWith("Failed in branch ")) this.#failBranch(line);
       // The success of one branch says nothing about the errors of another.
@@ -208,6 +219,16 @@ export class Job {
     };
   }
 
+  #readRunnerLine(text: string): void {
+    const step = this.#step;
+    step.hasAnnotation ||= ERROR_ANNOTATION.test(text);
+    step.isContainer ||= /^##\[command\]\S*docker run --name /.test(text);
+    if (text !== "##[endgroup]" || step.isPastHeader) return;
+    step.isPastHeader = true;
+    // The first group of a step repeats its script and environment.
+    if (step.isScript) this.#stepCauses.discardEvidence();
+  }
+
   /** The stage markers of parallel branches interleave, so only this line names the failed one. */
   #failBranch(line: TextLine): void {
     const best = this.#rankParallelStep();
@@ -250,6 +271,7 @@ export class Job {
     if (closing === "job-passed") return { result: "passed", basis: "ci" };
     if ((this.#exitLine ?? this.#failedActionStep) !== undefined)
       return { result: "failed", basis: "ci" };
+    if (this.#failedContainerStep !== undefined) return { result: "failed", basis: "guess" };
     if (closing === "job-ended") return { result: "passed", basis: "ci" };
     if (this.#hasToolFailed) return { result: "failed", basis: "tool" };
     if (this.#linesSinceSuccess <= TOOL_CLOSING_LINES) return { result: "passed", basis: "tool" };
@@ -267,7 +289,8 @@ export class Job {
         related: [...later.map(({ excerpt }) => excerpt.line), ...first.related],
         failedTests: this.#failedSteps.flatMap(({ failedTests }) => failedTests),
       };
-    if (this.#failedActionStep !== undefined) return this.#failedActionStep;
+    const action = this.#failedActionStep ?? this.#failedContainerStep;
+    if (action !== undefined) return action;
     if (this.#exitLine === undefined && !endsAtFailure) return this.#highestScoringStep;
     // GitLab and Jenkins report failure only at the end, so blame the last step. If that step shows
     // no cause, prefer a step in which a test or tool failed, because Jenkins can continue after it.
@@ -304,6 +327,8 @@ export class Job {
       this.#failedActionStep ??= stepCauses.explain({ hasFailed: true });
     if (isWork) this.#lastStep = stepCauses.explain({ hasFailed: true }) ?? this.#lastStep;
     const evidence = stepCauses.explain({ hasFailed: false });
+    if (this.#step.isContainer && (evidence?.score ?? 0) > INDIRECT_STRENGTH)
+      this.#failedContainerStep ??= evidence;
     if (evidence !== undefined && evidence.score >= (this.#highestScoringStep?.score ?? 0))
       this.#highestScoringStep = evidence;
   }

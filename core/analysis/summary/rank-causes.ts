@@ -86,6 +86,8 @@ const TEST_EXCEPTION_STRENGTH = 96;
 export const INDIRECT_STRENGTH = 80;
 /** The strength of a candidate once a later test has passed or a tool has reported success. */
 const DEMOTED_STRENGTH = 40;
+/** The strength of an exception that the program caught. */
+const HANDLED_STRENGTH = 30;
 const MIN_RELATED_SCORE = 20;
 const MAX_CANDIDATES_PER_ROLE = 3;
 const NEAR_LINES = 25;
@@ -155,6 +157,20 @@ export class CauseRanker {
     this.#recentLines.push(line);
   }
 
+  /** Forgets the lines so far, which were not output. */
+  discardEvidence(): void {
+    this.#candidates.clear();
+    this.#recentLines = [];
+  }
+
+  /** Demotes the latest exception, because the program caught it. */
+  markHandled(): void {
+    for (const role of ["cause", "exception"] as const) {
+      const candidate = this.#findNearbyCandidate(role, ADJACENT_LINES);
+      if (candidate !== undefined) candidate.strength = HANDLED_STRENGTH;
+    }
+  }
+
   /** Drops the lines that can no longer be shown. */
   trim(): void {
     const kept = new Set([
@@ -186,13 +202,7 @@ export class CauseRanker {
     const ending =
       hasFailed || this.#candidates.has("verdict") ? this.#getLastInformativeLines() : [];
     const reason = ending.length > 0 ? this.#recentLines.findLast(mayGiveReason) : undefined;
-    const ranked = [...this.#candidates.values()]
-      .flat()
-      .map((candidate) => ({
-        ...candidate,
-        score: this.#score(candidate, (reason ?? ending.at(-1))?.position),
-      }))
-      .sort((a, b) => b.score - a.score || a.line.position - b.line.position);
+    const ranked = this.#rank((reason ?? ending.at(-1))?.position);
     const best = ranked[0];
     const notPassing = ending.filter((line) => !isPassing(line));
     const last =
@@ -219,6 +229,22 @@ export class CauseRanker {
       firstFailure: this.#candidates.get("failure")?.[0]?.line,
       failedTests: this.#tests.tests,
     };
+  }
+
+  #rank(end: number | undefined): (Candidate & { score: number })[] {
+    const ranked = [...this.#candidates.values()]
+      .flat()
+      .map((candidate) => ({ ...candidate, score: this.#score(candidate, end) }))
+      .sort((a, b) => b.score - a.score || a.line.position - b.line.position);
+    const [best] = ranked;
+    if (best === undefined || givesReason(best)) return ranked;
+    // The best report only says that something failed, so it vouches for the best one that says why.
+    const reason = ranked.find(
+      (other) =>
+        other.strength >= STRENGTHS.error! && other.score > DEMOTED_STRENGTH && givesReason(other),
+    );
+    if (reason === undefined) return ranked;
+    return [{ ...reason, score: best.score }, ...ranked.filter((other) => other !== reason)];
   }
 
   #score(
@@ -280,6 +306,7 @@ export class CauseRanker {
    */
   #findNearbyCandidate(role: Role, lines: number): Candidate | undefined {
     const candidate = this.#candidates.get(role)?.at(-1);
+    if (candidate?.strength === HANDLED_STRENGTH) return undefined;
     const start = Math.max(this.#lastSuccessPosition, this.#position - lines);
     return candidate !== undefined && candidate.last.position >= start ? candidate : undefined;
   }
@@ -362,10 +389,26 @@ export class CauseRanker {
   }
 }
 
+function givesReason({ excerpt, line }: Candidate): boolean {
+  return !isRelayedFailure((excerpt ? skipHeadings(excerpt).line : line).text);
+}
+
 function skipHeadings(excerpt: Excerpt): Excerpt {
-  const [next] = excerpt.after;
-  const hasContent = next !== undefined && !isPassing({ role: "other", text: next.text });
-  return hasContent && isBareHeading(excerpt.line.text) ? skipHeadings(excerpt.advance()) : excerpt;
+  const { line, after } = excerpt;
+  // Advice on stdout may land in the middle of a report on stderr.
+  const index = after.findIndex(({ text }) => !isBoilerplate(text));
+  const next = after[index]?.text;
+  if (next === undefined || isPassing({ role: "other", text: next })) return excerpt;
+  const isInReport = [...excerpt.before, line].some(({ text }) => text === "* What went wrong:");
+  if (isInReport && after.slice(0, index).some(({ text }) => text === "* Try:")) return excerpt;
+  const isHeading =
+    isBareHeading(line.text) || (isInReport && getChainDepth(next) > getChainDepth(line.text));
+  return isHeading ? skipHeadings(excerpt.advance(index)) : excerpt;
+}
+
+/** Gradle prints each cause below its effect, after a `>` that is indented further. */
+function getChainDepth(text: string): number {
+  return /^ *> (?!Task )/.exec(text)?.[0].length ?? 0;
 }
 
 function mayGiveReason(line: ClassifiedLine): boolean {
