@@ -460,6 +460,11 @@ const CAUSES = {
     "E   KeyError: 1\nDuring handling of the above exception, another exception occurred:\nE   ValueError: too many icons",
   "the line below a heading":
     "x Build failed in 2.06s\nerror during build:\ntoo many icons\nThis is unintended.",
+  "CMake's message": "CMake Error at icons.cmake:3 (message):\n  Too many icons.",
+  "the line below a report of Maven that gives no reason":
+    "[ERROR] Failed to execute goal a:b:1:pack on project shop: Build failed due to errors\n[ERROR] too many icons",
+  "an exception in a box": ` │ RangeError: too many icons\n${" │ at f (a.js:1:2)\n".repeat(60)} ●  Telemetry is on.\n##[error]non-zero exit code`,
+  "an error above frames that are not indented": ` Error  too many icons\n${"at a.js:1\n1 │ pack()\n".repeat(30)}at f (a.js:1)`,
   "a script's line with a cross": "❌ too many icons\nstopping the server",
   "a finding, and not the command that mends it":
     "too many icons\nTo address all issues, run:\n  npm run prune",

@@ -87,13 +87,14 @@ const BOILERPLATE = anyOf(
   // Stack frames.
   /^\s+(?:File ".*", line \d|❯ .*:\d+:\d+$)|^Traceback \(most recent/,
   /^(?:\[\w+\])?\s+(?:at \S.*[\d)]$|from \S+:\d)|^\S+:\d+:in [`'][^']*'$/,
+  /^[\s│]*at \S.*:\d+\)?$/,
   // The output of `time`, and shell commands traced by `set -x`.
   /^(?:real|user|sys)\s+\d+m|^\++ (?:exit|set|echo|return|\[\[?|'\[') /,
   // A table row with four numeric columns, as in a coverage report.
   /^[^|]*(?:\| +[\d.]+ ){4}\|/,
 );
 const STACK_FRAME =
-  /^\s+(?:at |from \S+:\d|File "|\d+: |#\d* |\.\.\. \d+ (?:more|common))|^\t\S|^\s+\S.*:\d+:\d+\)$/;
+  /^\s+(?:at |from \S+:\d|File "|\d+: |#\d* |\.\.\. \d+ (?:more|common))|^\s*│ +at |^\t\S|^\s+\S.*:\d+:\d+\)$/;
 
 /** GitHub's runner fails a step with these, and gives no exit code. */
 const RUNNER_FAILURE =
@@ -194,7 +195,7 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
   [
     "failure",
     anyOf(
-      /^\s*(?:not ok\b|[✗✖✕×✘] |● (?!Console)|\(fail\)|FAIL(?:ED)?\b|\[ +FAILED +\]|#\s+Failed test(?: '| at |$)|Failure:)/,
+      /^\s*(?:not ok\b|[✗✖✕×✘] |● (?!Console| )|\(fail\)|FAIL(?:ED)?\b|\[ +FAILED +\]|#\s+Failed test(?: '| at |$)|Failure:)/,
       /^\s+\d+\) \S|^\d+\) \S+::/,
       /\*\*\* FAILED \*\*\*|^_{3,} (?:ERROR|[Tt]est).* _{3,}$|^---- .+ stdout ----|^rspec \S+ # /,
       /^\s+Failed \S+ \[.*s\]$|^Test Case '.+' failed|^(?:Fail(?:ed|ing) tests|Tests in error):|\.{4}Failed$/,
@@ -207,8 +208,8 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
   [
     "exception",
     anyOf(
-      /^\s*(?:# |Uncaught |Caused by: )?[\w.$:]*(?:Error|Exception)(?: \[\w+\])?(?: ?:|$)/,
-      /^\s*(?:error|fatal|E): |^error during build:/,
+      /^\s*(?:[│┃■] +)?(?:# |Uncaught |Caused by: )?[\w.$:]*(?:Error|Exception)(?: \[\w+\])?(?: ?:|$)/,
+      /^\s*(?:error|fatal|E): |^error during build:|^ Error {2}\S|^Error! /,
       /^##\[error\]|^npm (?:ERR!|error) /,
       /\([\w:]+Error\)$|^Error in .* :|\bKilled(?:$| {2})|No space left on device/,
       /: (?:command )?not found$/,
@@ -261,7 +262,7 @@ export function isRecap(text: string): boolean {
 
 /** Lines that only pass on that something else failed. */
 const RELAYED_FAILURE = anyOf(
-  /\b(?:exited|failed|finished|terminated|returned|completed) (?:with |a )?(?:non-zero )?(?:exit |error |return )?(?:code|status|value)?[ :('=]*(?:1?\d\d?|25\d)[)'.!]*$/,
+  /\b(?:exited|exit(?= with)|failed|finished|terminated|returned|completed) (?:with |a )?(?:non-zero )?(?:exit |error |return )?(?:code|status|value)?[ :('=]*(?:1?\d\d?|25\d)[)'.!]*$/,
   /(?:^|[Ee]rror\W+|: )exit (?:status|code):? \d+$/,
   /^\W*(?:\w+ ){0,2}(?:[Bb]uild|[Tt]ests?|[Cc]ommand|[Jj]ob|[Ss]cript|[Cc]hecks?|run) (?:FAILED|[Ff]ailed)\W*$/,
   /^\W*(?:FAILED|Failed)\W*(?:\d+ [Tt]ests?|to compile\.)?$|^Failed in branch |did NOT complete successfully/,
@@ -279,14 +280,14 @@ const GENERIC_WORDS: ReadonlySet<string> = new Set(
   `a aborting above all an and app are because build builds check checks ci code command compilation
   compile compiler complete completed deploy deployment details did done due during err error errors execution exit
   exited exiting fail failed failure failures fatal finish finished fix for had has have in info
-  information job jobs lint linting log logs more ms not occurred of one or other output please previous
+  information job jobs lint linting log logs more ms non not occurred of one or other output please previous
   process run s script see some status step task test tests the there to validation waiting warning was
-  were with x`.split(/\s+/),
+  were with x zero`.split(/\s+/),
 );
 /** What tools print after the reason: advice, links, timings and the files that they wrote. */
 const AFTERWORD = anyOf(
   // Quoted source code, and the lines that `docker build` repeats when a command fails.
-  /^[\s>]*\d+ \||^\d+\.\d{1,3}(?: |$)|^ > \[.*\] RUN |^\S*Dockerfile\S*:\d+$|^npm notice|^https?:\S+$/,
+  /^[\s>]*\d+ [|│]|^\d+\.\d{1,3}(?: |$)|^ > \[.*\] RUN |^\S*Dockerfile\S*:\d+$|^npm notice|^https?:\S+$/,
   /\b(?:[Tt]ry (?:running|again)|[Ff]or (?:more|further) (?:info|details|help)|[Ll]earn more|[Ss]ee (?:also|above|https?:)|[Rr]un [`'"].*[`'"] (?:to|for) )| --help\b/,
   /^To \w.*, (?:run|use)\b|^\s+(?:npm|npx|yarn|pnpm|pip|cargo|flutter) [a-z]|^\s*💡/,
   /^\W*(?:[Hh]int|[Hh]elp|[Nn]ote|[Tt]ip|[Uu]sage|Duration|Time|Elapsed(?: time)?):|^\W*(?:Done|Finished|Completed) in \d|^Wrote /,
@@ -295,6 +296,7 @@ const BARE_HEADING = anyOf(
   /^\W*(?:\d+\) )?(?:Failure|FAILURE|[Ee]rror|ERROR|What went wrong|Caused by):$/,
   /^(?:\[\w+\] )?(?:\S*(?:Error|Exception): [\w ]{1,30} failed|error during build|.*[Bb]uild failed with \d+ errors?|Fail(?:ed|ing) tests):$/,
   /^Execution failed for task '[^']*'\.$|^\.\/\S+$/,
+  /^\s*CMake Error (?:at|in) .*:$|^\[ERROR\] Failed to execute goal .*(?:due to errors|failure|:)$/,
   /^\s*> (?:\w+ ){1,3}failed$|^\s*> .*:$/,
 );
 /** Progress and success, in lines that have no role. */
