@@ -8,8 +8,12 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { readableText } from "../../../core/analysis/logfile/line-layout.ts";
+import { isErrorLevel } from "../../../core/analysis/summary/classify.ts";
 import { Summarizer, type Summary } from "../../../core/analysis/summary/summarizer.ts";
 import { UTC } from "../../../core/lib/go/zone.ts";
+import { LEVEL_FORMATS } from "../../../core/lib/log-format/formats.ts";
+import { LEVELS_BY_FIELD_VALUE, messageLevel } from "../../../core/lib/log-format/message-level.ts";
+import { unwrap } from "../../../core/lib/log-format/unwrap.ts";
 import { nsToMs } from "../../../core/model/time.ts";
 import { nanosecondHalvesToMs } from "../../query/read-lines.ts";
 import { inFolder, lokits } from "../../testing/process.ts";
@@ -465,6 +469,9 @@ const CAUSES = {
     "[ERROR] Failed to execute goal a:b:1:pack on project shop: Build failed due to errors\n[ERROR] too many icons",
   "an exception in a box": ` │ RangeError: too many icons\n${" │ at f (a.js:1:2)\n".repeat(60)} ●  Telemetry is on.\n##[error]non-zero exit code`,
   "an error above frames that are not indented": ` Error  too many icons\n${"at a.js:1\n1 │ pack()\n".repeat(30)}at f (a.js:1)`,
+  "the heading of a formatter's diff": "Diff in src/many icons.rs:3:\n-a( )\n+a()\n }",
+  "a finding above Bandit's statistics":
+    ">> Issue: [B101:icons] Too many icons.\nFiles skipped (0):",
   "a script's line with a cross": "❌ too many icons\nstopping the server",
   "a finding, and not the command that mends it":
     "too many icons\nTo address all issues, run:\n  npm run prune",
@@ -498,4 +505,28 @@ test("a container action, which fails without an exit line, is judged by its out
   assert.deepEqual(judge(LINT_ERROR), { result: "failed", basis: "guess" });
   assert.equal(judge("ERROR: no cache").result, "passed");
   assert.equal(judge(`${LINT_ERROR}\nBUILD SUCCESSFUL`).result, "passed");
+});
+
+test("the errors of generated lines are those that have the level of one", () => {
+  const pick = createPicker();
+  const words = [...LEVELS_BY_FIELD_VALUE.keys()];
+  const kinds = [
+    LEVEL_FORMATS.map(({ sample }) => sample[0].replace(/^W /, "X ")),
+    words.flatMap((word) => [
+      `[${word}]`,
+      word.toUpperCase(),
+      `level=${word}`,
+      `{"lvl":"${word}"}`,
+    ]),
+    ['"GET / HTTP/1.1" 502', "status=500", '{"level":"50"}', String.raw`lvl="\u0065rror"`],
+    ["Traceback (most recent", "REPORT a Status: timeout", "copied", "a=1", "\r"],
+  ];
+  for (let round = 0; round < 1000; round++) {
+    const line = Array.from({ length: pick([1, 1, 2, 3]) }, () => pick(pick(kinds))).join(" ");
+    assert.equal(
+      summarize(line).errors,
+      Number(isErrorLevel(messageLevel(unwrap(line).message))),
+      line,
+    );
+  }
 });

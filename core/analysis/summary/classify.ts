@@ -39,6 +39,8 @@ export interface Classified {
   readonly role: Role;
   /** The message. For a structured line it includes the error fields and stack trace. */
   readonly text: string;
+  /** Set if the message has no word that could name a level above info. */
+  readonly lacksLevelWord?: boolean;
 }
 
 const anyOf = (...patterns: RegExp[]) => new RegExp(patterns.map(({ source }) => source).join("|"));
@@ -173,7 +175,7 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
     anyOf(
       // Diagnostics that start with a source location, such as `a.go:3:7: …` or `a.ts(3,7): error`.
       /^(?:##\[error\]|\[ERROR\] |e: )?\S+\.[a-zA-Z]\w*(?::\d+:\d+:? (?! |in |\+0x)|:\d+:? [A-Z]+\d{3}|:\[\d+,\d+\] |(?::\d+|\(\d+(?:,\d+)?\)): (?:fatal |syntax )?(?:[Ee]rror|Failure\b))/,
-      /^error\[\w+\]/,
+      /^error\[\w+\]|^Diff in .*\d:$|^>> Issue: \[/,
       /^\s+\d+:\d+\s+(?:error|✖) /,
       /^\S+\.[a-z]+:[\d:(),-]+: error\b|^Warning, treated as error|^Can't locate \S+ in @INC/,
       /^E {2,}\S/,
@@ -233,7 +235,10 @@ const NONE_FAILED =
  * level above info matches, so extend it when adding a rule.
  */
 const NOTABLE =
-  /err|eror|alert|fail|fata|ftl|warn|wrn|crit|severe|emerg|panic|except|expect|not |unable|denied|refused|timed out|killed|no such|memory|fault|undefined|wrong|exit|aborted|missing|invalid|crashed|mismatch|unstable|no output|no space|exceeded|stopped|halted|dumped|lifecycle|^(?:___|---- |rspec |\*\* |! |Can't|\s+\[-\])|[✗✖✕×✘●❌]|! =>|\.[a-z]\w*:\d+[: ]|^E |^\s*\d+\) |^[EWF<][\d!]|^\d\d-|"level": ?\d|"PRIORITY"|"\$date"/i;
+  /err|eror|alert|fail|fata|ftl|warn|wrn|crit|severe|emerg|panic|except|expect|not |unable|denied|refused|timed out|killed|no such|memory|fault|undefined|wrong|exit|aborted|missing|invalid|crashed|mismatch|unstable|no output|no space|exceeded|stopped|halted|dumped|lifecycle|[✗✖✕×✘●❌]|! =>|\.[a-z]\w*:\d+[: ]|"level": ?\d|"PRIORITY"|"\$date"/i;
+/** The anchored part of the prefilter, which would otherwise be tried at every offset. */
+const NOTABLE_START =
+  /^(?:___|---- |rspec |\*\* |! |Can't|Diff in |>> |\s+\[-\]|E |\s*\d+\) |[EWF<][\d!]|\d\d-)/i;
 const LEVEL_ROLES: Readonly<Record<string, Role>> = {
   warn: "warning",
   error: "error",
@@ -360,17 +365,21 @@ export function isBoilerplate(text: string): boolean {
 
 /**
  * Returns the role and readable text of a message. `storedLevel` is the level from the line's
- * labels, or "".
+ * labels, or "". `leading` is the message's `leadingLevel`, if the caller has read it.
  */
-export function classify(message: string, storedLevel: string): Classified {
+export function classify(message: string, storedLevel: string, leading?: string): Classified {
   // For JSON, reading the level field is faster than testing NOTABLE.
   const isJson = message.charCodeAt(0) === OPEN_BRACE;
-  let declared = isJson ? declaredLevel(message) : "";
+  let declared = leading ?? (isJson ? declaredLevel(message) : "");
   if (declared === "") {
     if (ANY_SUCCESS_RULE.test(message))
       return { role: findRole(SUCCESS_RULES, message)!, text: message };
-    if (LEVEL_ROLES[storedLevel] === undefined && !NOTABLE.test(message))
-      return { role: "other", text: message };
+    if (
+      LEVEL_ROLES[storedLevel] === undefined &&
+      !NOTABLE_START.test(message) &&
+      !NOTABLE.test(message)
+    )
+      return { role: "other", text: message, lacksLevelWord: true };
     if (!isJson) declared = declaredLevel(message);
   }
   const role = declared === "" ? undefined : (LEVEL_ROLES[declared] ?? "other");

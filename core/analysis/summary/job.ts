@@ -167,7 +167,7 @@ export class Job {
   addRoutine(line: ClassifiedLine): void {
     this.#linesSinceSuccess++;
     this.#linesSinceClosing++;
-    this.#stepCauses.add(line);
+    this.#stepCauses.addRoutine(line);
   }
 
   /** Drops buffered lines that can no longer appear in the report. */

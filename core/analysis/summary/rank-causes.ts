@@ -157,6 +157,17 @@ export class CauseRanker {
     this.#recentLines.push(line);
   }
 
+  /** A faster `add` for a JSON line without a role. */
+  addRoutine(line: ClassifiedLine): void {
+    if (this.exit !== undefined) return;
+    if (this.#incompleteExcerpts.length > 0 || this.#tests.tests.length > 0) {
+      this.add(line);
+      return;
+    }
+    this.#position = line.position;
+    this.#recentLines.push(line);
+  }
+
   /** Forgets the lines so far, which were not output. */
   discardEvidence(): void {
     this.#candidates.clear();
@@ -323,7 +334,9 @@ export class CauseRanker {
   #recordCandidate(line: ClassifiedLine, excerpt: Excerpt | undefined): void {
     const { role, isInBaseline } = line;
     if (role === "failure" || role === "verdict") this.#promotePrecedingException(line);
-    if (role !== "verdict" && role !== "cause" && isRelayedFailure(line.text)) return;
+    // The fields of a structured error follow its message, and say more than a task runner does.
+    const mayRelay = role !== "verdict" && role !== "cause" && !line.text.includes("\n");
+    if (mayRelay && isRelayedFailure(line.text)) return;
     const isStrong = role === "cause" || role === "failure";
     const candidate = this.#findNearbyCandidate(role, isStrong ? NEAR_LINES : ADJACENT_LINES);
     // A build tool may name the failed action before it prints the compiler's diagnostic.

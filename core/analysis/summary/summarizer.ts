@@ -8,7 +8,11 @@
  */
 
 import { labelsKey, labelValue } from "../../lib/labels/labels.ts";
-import { messageLevel } from "../../lib/log-format/message-level.ts";
+import {
+  leadingLevel,
+  mayBeErrorWithoutWord,
+  messageLevel,
+} from "../../lib/log-format/message-level.ts";
 import { type Unwrapped, unwrap } from "../../lib/log-format/unwrap.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import type { Labels } from "../../model/labels.ts";
@@ -468,11 +472,17 @@ function classifyLine(entry: SummaryLine, message: string, visible: string) {
   const { line, level: stored = "" } = entry;
   const isRecord = entry.message !== undefined;
   const isEcho = line.length !== visible.length && /Z (?:\x1b|\^\[)\[36;1m/.test(line);
-  const logLevel = isRecord ? stored : stored || messageLevel(message);
-  const isError = isErrorLevel(logLevel);
-  const { role, text }: Classified = isEcho
+  const isWhole = !isRecord && visible === message;
+  const leading = isWhole ? leadingLevel(message) : undefined;
+  const { role, text, lacksLevelWord }: Classified = isEcho
     ? { role: "other", text: visible }
-    : (isRecord ? classifyRecord : classify)(visible, stored);
+    : isRecord
+      ? classifyRecord(visible, stored)
+      : classify(visible, stored, leading);
+  const isHarmless = isWhole && lacksLevelWord && !mayBeErrorWithoutWord(message);
+  const isError = isErrorLevel(
+    isRecord || isHarmless ? stored : stored || (leading ?? messageLevel(message)),
+  );
   let level = role === "warning" ? "warn" : "other";
   if (isError) level = "error";
   else if (SUSPECT_ROLES.has(role)) level = "suspect";

@@ -74,6 +74,8 @@ const EXCEPTION =
 /** A 5xx status in an access log, in Gin's log, or in a field such as `status` or `statusCode`. */
 const SERVER_ERROR =
   /(?:HTTP\/\d(?:\.\d)?\\?" |\d\] "[^"]*" |:\d\d \| |(?:[Ss]tatus(?:_?[Cc]ode)?|response_?[Cc]ode)(?:": ?|=)"?)5\d\d\b/;
+/** Rules out most lines faster than `SERVER_ERROR` does. */
+const STATUS_5XX = /[ ":=]5\d\d\b/;
 
 /** How test runners, build tools and the shell begin the report of a failure. */
 const FAILURE_REPORT =
@@ -90,9 +92,19 @@ export function messageLevel(message: string): string {
   return statedLevel(message) || (reportsFailure(message) ? "error" : "");
 }
 
+/** For a message in which no word names a level above info. False means that it is no error. */
+export function mayBeErrorWithoutWord(message: string): boolean {
+  return (
+    message.includes("{") ||
+    message.includes("\\") ||
+    ANY_TEXT_FORMAT.test(message) ||
+    reportsFailure(message)
+  );
+}
+
 function reportsFailure(message: string): boolean {
   return (
-    SERVER_ERROR.test(message) ||
+    (STATUS_5XX.test(message) && SERVER_ERROR.test(message)) ||
     EXCEPTION.test(message) ||
     FAILURE_REPORT.test(message) ||
     LAMBDA_TIMEOUT.test(message)
@@ -110,7 +122,7 @@ export function declaredLevel(message: string): string {
 }
 
 /** Fast path: the first `level` field outranks everything after it, so the rest need not be read. */
-function leadingLevel(message: string): string | undefined {
+export function leadingLevel(message: string): string | undefined {
   if (LEADING_PINO.test(message)) return knownFormatLevel(message);
   const name = (message.charCodeAt(0) === OPEN_BRACE ? LEADING_JSON : LEADING_LOGFMT).exec(
     message,
@@ -129,7 +141,7 @@ function parsedLevel(message: string, fallback: string): string {
 
 /** The level that a name such as `WRN` stands for. */
 export function levelByName(name: string): string | undefined {
-  return LEVELS_BY_FIELD_VALUE.get(name.toLowerCase());
+  return LEVELS_BY_FIELD_VALUE.get(name) ?? LEVELS_BY_FIELD_VALUE.get(name.toLowerCase());
 }
 
 function knownFormatLevel(message: string): string | undefined {
