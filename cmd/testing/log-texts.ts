@@ -17,9 +17,11 @@ export async function searchTexts(
   texts: readonly string[],
   search: string,
   options: Partial<UserQuery> = {},
+  { numbered = true } = {},
 ) {
   const entries: { ms: number; line: string; number: number | undefined }[] = [];
   const notes: string[] = [];
+  let logql = "";
   const onNote = (note: string) => void notes.push(note);
   await inFolder(async (folder) => {
     const files = await openTexts(folder, texts, { onNote });
@@ -28,15 +30,17 @@ export async function searchTexts(
       end: undefined,
     });
     const { adapt } = planFileSearch({ ...query, ...options });
-    const response = await queryInputFiles(adapt(files), files, {
+    const adapted = adapt(files);
+    logql = adapted.text;
+    const response = await queryInputFiles(adapted, files, {
       zone: ZONE,
-      numbered: true,
+      numbered,
       onNote,
     });
     for await (const batch of response.kind === "lines" ? response.lines : [])
       for (const { time, line, number } of batch) entries.push({ ms: nsToMs(time), line, number });
   });
-  return { entries, notes };
+  return { entries, notes, logql };
 }
 
 export async function summarizeText(text: string) {

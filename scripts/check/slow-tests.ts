@@ -42,6 +42,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "cmd/cli/ingest/ingest.test.ts",
   "cmd/cli/logcli/logcli.test.ts",
   "cmd/cli/mcp/mcp.test.ts",
+  "cmd/cli/query/export-fields.test.ts",
   "cmd/cli/query/exports.test.ts",
   "cmd/e2e/read-only.test.ts",
   "cmd/e2e/empty-regex.test.ts",

@@ -144,3 +144,34 @@ test("a summary counts as an error exactly what level=error finds", async () => 
   const { suspects, cause } = await summarizeText("Failed to start nginx");
   assert.deepEqual([suspects, cause?.excerpt.line.number], [1, 1]);
 });
+
+test("a CSV file with unescaped quotes gets a warning, whatever the search finds", async () => {
+  const listNotes = async (cell: string, delimiter = ",") => {
+    const rows = [
+      ["time", "message"],
+      ["1715679007", "a"],
+      ["1715679008", cell],
+      ["1715679009", "b"],
+    ];
+    return (await searchTexts([rows.map((row) => row.join(delimiter)).join("\n")], "id=7")).notes;
+  };
+  for (const cell of [
+    '"said "no", id=7"',
+    '"{"id":7}"',
+    '{"a":1,"id":7}',
+    '"5", id=7"',
+    '"a "b"\nc"',
+    '"open',
+    '"5""',
+  ])
+    assert.match((await listNotes(cell)).join(), /row 3 has a quote that is not escaped/, cell);
+  for (const cell of ['5" disk', '"a ""b"", c\nd"', '""', "a, b"])
+    assert.deepEqual(await listNotes(cell), [], cell);
+  assert.deepEqual(await listNotes('"GET /" 200', "\t"), []);
+});
+
+test("a Network Load Balancer's log has all its documented columns", async () => {
+  const line = `tls 2.0 2025-06-03T21:31:00 net/a/1 ${"- ".repeat(12)}x25519 - h2 h2 "h2","http/1.1" 2025-06-03T21:30:00`;
+  const search = "tls_keyexchange=x25519 tls_connection_creation_time=*30:00";
+  assert.equal((await searchTexts([line], search)).entries[0]?.ms, FAILED_MS);
+});

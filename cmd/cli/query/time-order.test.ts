@@ -85,3 +85,10 @@ test("ingest keeps the order of simultaneous records that are listed newest firs
     const { stdout } = await lokits(["query", '{a="b"}', "--forward", "-oraw", ...store]);
     assert.equal(listEvents(stdout), "e1 e2 e3 e4");
   }));
+
+test("a merge leaves out the header of a CSV file, which has no place in time", async () => {
+  const readFirst = async (...texts: string[]) => (await searchTexts(texts, "-absent")).entries[0]!;
+  assert.equal((await readFirst(NEWEST_FIRST)).line, "time,message");
+  const { line, number } = await readFirst(NEWEST_FIRST, `${at(32)} e9`);
+  assert.deepEqual([line, number], [`${at(30)},e1`, 6]);
+});

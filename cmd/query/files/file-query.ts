@@ -41,7 +41,7 @@ export async function queryInputFiles(
 async function orderInputs(
   { inputs }: InputFiles,
   { isLast, limit, around }: UserQuery,
-  { ignoresOrder, createProgress, onNote, onDisorder = onNote }: FileQueryOptions,
+  { ignoresOrder, createProgress, onNote, onDisorder = onNote, colourAwareQuery }: FileQueryOptions,
 ): Promise<readonly FileStream[]> {
   const isMerge = inputs.length > 1;
   const isLikeGrep = !isMerge && isLast && !Number.isFinite(limit) && around === undefined;
@@ -54,6 +54,8 @@ async function orderInputs(
       isAny,
       isMultiline,
       bytes,
+      // A search for plain text, which alone has a second query, finds every line, as grep does.
+      omitsHeader: isMerge && colourAwareQuery === undefined,
       first: isMerge ? await input.findStart() : input.first,
       open: () => input.openInTimeOrder({ createProgress }),
       done: (reader) => input.done(reader),

@@ -197,10 +197,11 @@ export class InputFile implements FileStream {
   done(reader: LogReader): void {
     // The recording of a pipe may end within a record, which is no damage.
     if (this.#file.size === undefined && reader.timestamper !== this.timestampers[0]) return;
-    for (const fault of reader.listWarnings()) {
+    const faults = reader.listWarnings();
+    this.isDamaged ||= faults.length > 0;
+    for (const fault of faults.concat(reader.quoteWarning ?? [])) {
       if (!this.#reportedErrors.has(fault)) this.#options.onReadError(fault);
       this.#reportedErrors.add(fault);
-      this.isDamaged = true;
     }
     this.#lastBytes = reader.tail;
     this.isTailPartial = reader.isTailPartial;

@@ -5,7 +5,11 @@
  * line.
  */
 
-import { LINE_LABELS, RECORD_LABEL } from "../../../core/analysis/logfile/line-labels.ts";
+import {
+  LINE_LABELS,
+  RECORD_LABEL,
+  SAVED_LINE_LABEL,
+} from "../../../core/analysis/logfile/line-labels.ts";
 import { DOCKER_START, ESCAPE_SEQUENCE, JSON_PREFIX } from "../../../core/lib/log-format/unwrap.ts";
 import { TRAITS } from "../../../core/logql/stages/traits.ts";
 import type { LogExpr } from "../../../core/logql/syntax/ast.ts";
@@ -41,7 +45,7 @@ function stripTemplate(patterns: readonly string[]): string {
  * `stages`, and restores it.
  */
 function buildStagesOnFormattedLine(stages: string, template: string): string {
-  return `| label_format original_line_="{{__line__}}" | line_format ${JSON.stringify(template)} ${stages} | line_format "{{.original_line_}}" | drop original_line_`;
+  return `| label_format ${SAVED_LINE_LABEL}="{{__line__}}" | line_format ${JSON.stringify(template)} ${stages} | line_format "{{.${SAVED_LINE_LABEL}}}" | drop ${SAVED_LINE_LABEL}`;
 }
 
 /** Whether the query has a `| json` stage. */

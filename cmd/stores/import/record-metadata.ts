@@ -11,11 +11,11 @@ const MAX_TOTAL_LENGTH = 20_000;
 const MAX_FIELD_LENGTH = 1000;
 
 /** Returns `labels` with the record's level and fields added. */
-export function withRecordFields(labels: Labels, { level, fields }: LogRecord): Labels {
+export function withRecordFields(labels: Labels, { level, listFields }: LogRecord): Labels {
   const metadata = new Map(labels);
   if (level !== "") metadata.set(DETECTED_LEVEL, level);
   let totalLength = 0;
-  for (const [key, value] of fields.flatMap((object) => jsonFields(object) ?? [])) {
+  for (const [key, value] of listFields().flatMap((object) => jsonFields(object) ?? [])) {
     const name = sanitizeName(key);
     const length = name.length + value.length;
     // Names that start with two underscores are reserved.

@@ -262,7 +262,7 @@ export class TimestampDetector {
     const record = this.#records && readRecord(line, this.#records);
     return (
       record !== undefined &&
-      [record.message, ...record.fields].some((text) => this.#findInMessage(text))
+      [record.message, ...record.listFields()].some((text) => this.#findInMessage(text))
     );
   }
 

@@ -24,6 +24,8 @@ import { type LogRecord, mergeFields, type RecordFormat, readRecord } from "./re
 
 /** A label with all fields of a record as one JSON object. It is set only for queries that read it. */
 export const RECORD_LABEL = "record_fields_";
+/** Holds the line while a query parses something else in its place. */
+export const SAVED_LINE_LABEL = "original_line_";
 
 /** The names of all labels that can be derived from a line. */
 export const LINE_LABELS: readonly string[] = [

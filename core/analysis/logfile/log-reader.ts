@@ -18,8 +18,8 @@ import {
   type TimestampOptions,
 } from "./line-timestamper.ts";
 import { joinEvents } from "./multiline.ts";
-import { measureRecords } from "./records/cells.ts";
 import { parseFieldsDirective } from "./records/columns.ts";
+import { CsvRecords } from "./records/csv-records.ts";
 import { MAX_RECORD_BYTES } from "./records/json-splitter.ts";
 import { openRecords, type RecordStream, type SplitOptions } from "./records/open-records.ts";
 import { detectRecordFormat, type RecordFormat } from "./records/record.ts";
@@ -80,8 +80,7 @@ export class LogReader {
   #firstBatch: Uint8Array | undefined;
   #batch: Uint8Array | undefined;
   isMultiline: boolean;
-  /** Set if the current batch is known to have no lines to join, despite `isMultiline`. */
-  hasOnlySingleLines = false;
+  #csv: CsvRecords | undefined;
   readonly #tail = new Uint8Array(TAIL_BYTES);
   #tailSize = 0;
   /** Whether lines were read before those of `tail`. */
@@ -174,7 +173,6 @@ export class LogReader {
   replay(lines: Replay, firstTime: bigint): void {
     this.#replay = lines;
     this.#batch = undefined;
-    this.hasOnlySingleLines = false;
     this.timestamper.rewind(firstTime);
   }
 
@@ -237,6 +235,19 @@ export class LogReader {
     return warnings;
   }
 
+  /** The records of the current batch, if the file is CSV and is read in its own order. */
+  get csv(): CsvRecords | undefined {
+    return this.#replay === undefined ? this.#csv : undefined;
+  }
+
+  /** Set if all lines were read, but some may have been split into the wrong cells. */
+  get quoteWarning(): string | undefined {
+    const row = this.#csv?.firstDoubtfulRow;
+    return row === undefined
+      ? undefined
+      : `${this.file.name}: row ${row} has a quote that is not escaped or not closed, so the fields, levels and times of such rows may be wrong (--plain reads the file as lines)`;
+  }
+
   close(): void {
     this.#replay?.close();
     this.#stream.close();
@@ -251,16 +262,17 @@ export class LogReader {
     if (batch && !this.timestamper.hasFoundTimestamp) this.#detectAfterPreamble(batch);
     if (batch !== undefined) this.timestamper.labels.probe(batch);
     this.#batch = batch;
-    this.hasOnlySingleLines = false;
+    const { records } = this;
+    const csvEnd =
+      batch && records?.kind === "columns" && records.isCsv
+        ? (this.#csv ??= new CsvRecords()).split(batch, records, this.#splitter.isEof)
+        : undefined;
     if (!this.isMultiline || batch === undefined || batch !== lines || this.#splitter.isEof)
       return batch;
     // The last event may continue in the next batch, so it is pushed back. If it fills the whole
     // batch, more is read, up to the size limit of an event.
-    const { csvDelimiter } = this.timestamper;
-    const csv = csvDelimiter === undefined ? undefined : measureRecords(batch, csvDelimiter);
-    this.hasOnlySingleLines = csv?.areSingleLines ?? false;
-    const lastEventStart = csv?.end ?? findLastEventStart(batch, this.timestamper);
-    if (lastEventStart === 0 && csvDelimiter === undefined && batch.length >= MAX_EVENT_BYTES)
+    const lastEventStart = csvEnd ?? findLastEventStart(batch, this.timestamper);
+    if (lastEventStart === 0 && csvEnd === undefined && batch.length >= MAX_EVENT_BYTES)
       return batch;
     if (lastEventStart === 0 && batch.length > MAX_RECORD_BYTES)
       throw new BadRequest(

@@ -34,36 +34,52 @@ function findClosingQuote(record: string, open: number, delimiter: string): numb
   return quote;
 }
 
-/**
- * Returns the offset of the newline that ends the CSV record at `start`, or the text's length.
- * Returns -1 if the text ends inside a quoted cell.
- */
-export function findRecordEnd(text: Uint8Array, start: number, delimiter: string): number {
-  const separator = delimiter.charCodeAt(0);
-  for (let offset = start; offset < text.length; offset++) {
-    if (text[offset] === NEWLINE) return offset;
-    if (text[offset] !== QUOTE || (offset > start && text[offset - 1] !== separator)) continue;
-    let close = text.indexOf(QUOTE, offset + 1);
-    while (close >= 0 && text[close + 1] === QUOTE) close = text.indexOf(QUOTE, close + 2);
-    if (close < 0) return -1;
-    const next = text[close + 1] ?? NEWLINE;
-    if (next === separator || next === NEWLINE || next === RETURN) offset = close;
-  }
-  return text.length;
+export interface RecordShape {
+  cells: number;
+  /** Whether a cell that is not quoted contains a quote. */
+  hasBareQuote: boolean;
+  /** Whether a cell starts with a quote that is not closed at its end. */
+  hasOpenQuote: boolean;
 }
 
+const UNUSED_SHAPE: RecordShape = { cells: 0, hasBareQuote: false, hasOpenQuote: false };
+
 /**
- * Returns where the complete records of a text end, and whether each of them is a single line. A
- * last record may continue after the text.
+ * Returns the offset of the newline that ends the CSV record at `start`, or the text's length, and
+ * fills in `shape`. Returns -1 if the text ends inside a quoted cell.
  */
-export function measureRecords(text: Uint8Array, delimiter: string) {
-  let areSingleLines = true;
-  for (let quote = text.indexOf(QUOTE); quote >= 0; ) {
-    const start = text.lastIndexOf(NEWLINE, quote) + 1;
-    const end = findRecordEnd(text, start, delimiter);
-    if (end < 0) return { end: start, areSingleLines };
-    areSingleLines &&= text.indexOf(NEWLINE, start) === end;
-    quote = text.indexOf(QUOTE, end);
+export function findRecordEnd(
+  text: Uint8Array,
+  start: number,
+  delimiter: string,
+  shape = UNUSED_SHAPE,
+): number {
+  const separator = delimiter.charCodeAt(0);
+  const { length } = text;
+  shape.cells = 1;
+  shape.hasBareQuote = shape.hasOpenQuote = false;
+  for (let offset = start; offset < length; offset++) {
+    const byte = text[offset];
+    if (byte === NEWLINE) return offset;
+    if (byte === separator) shape.cells++;
+    if (byte !== QUOTE) continue;
+    if (offset > start && text[offset - 1] !== separator) {
+      shape.hasBareQuote = true;
+      continue;
+    }
+    const end = skipQuoted(text, offset + 1);
+    if (end < 0) return -1;
+    const next = end < length ? text[end] : NEWLINE;
+    if (next === separator || next === NEWLINE || next === RETURN) offset = end - 1;
+    else shape.hasOpenQuote = true;
   }
-  return { end: text.length, areSingleLines };
+  return length;
+}
+
+/** Returns the offset after the first quote that is not doubled, or -1. JSON has too many for `indexOf`. */
+function skipQuoted(text: Uint8Array, start: number): number {
+  const { length } = text;
+  for (let offset = start; offset < length; offset++)
+    if (text[offset] === QUOTE && (++offset === length || text[offset] !== QUOTE)) return offset;
+  return -1;
 }

@@ -105,6 +105,39 @@ export function parseFieldsDirective(line: string): ColumnFormat | undefined {
   return { ...format, hasDirectives: true, isUtc: !format.names.includes("tcpflags") };
 }
 
+interface ColumnRoles {
+  /** The first column of a name that is not empty gives the field. */
+  readonly fields: ColumnFormat["aliases"];
+  readonly messageColumns: readonly number[];
+  readonly statusColumns: readonly number[];
+  readonly levelColumns: readonly number[];
+}
+
+const rolesByFormat = new WeakMap<ColumnFormat, ColumnRoles>();
+
+export function getColumnRoles(format: ColumnFormat): ColumnRoles {
+  let roles = rolesByFormat.get(format);
+  if (roles !== undefined) return roles;
+  const { names, aliases, timeColumns } = format;
+  const all = [...names.map((name, column) => [name, column] as const), ...aliases];
+  const find = (wanted: string, list: ColumnFormat["aliases"] = all) =>
+    list.flatMap(([name, column]) => (name === wanted ? column : []));
+  // The timestamp belongs to the entry. As a field, it would give every line its own series.
+  const timeName = timeColumns.map((column) => names[column]).join();
+  const omitted = TIME_FIELDS.has(timeName.toLowerCase()) ? ["message", timeName] : ["message"];
+  roles = {
+    fields: all.filter(
+      ([name, column], index) =>
+        !omitted.includes(name) && (index < names.length || names[column] !== name),
+    ),
+    messageColumns: find("message"),
+    statusColumns: find("status"),
+    levelColumns: find("level", aliases),
+  };
+  rolesByFormat.set(format, roles);
+  return roles;
+}
+
 /** Returns undefined for a header, a directive or a blank line. */
 export function readCells(
   record: string,

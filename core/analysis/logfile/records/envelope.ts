@@ -26,6 +26,9 @@ const PAYLOAD_FIELDS = ["_source", "jsonPayload", "protoPayload"];
 /** Those of Splunk, Datadog and Azure. The names are common, so the object must have a message. */
 const POSSIBLE_PAYLOAD_FIELDS = ["result", "event", "attributes", "properties"];
 
+/** JSON text that has a level field and does not match this is no envelope. */
+export const MAY_BE_ENVELOPE = new RegExp(String.raw`[^]\{|\\u|"(?:${RAW_LINE_FIELDS.join("|")})"`);
+
 export function isEnvelope(object: JsonObject): boolean {
   const field = findLineField(object);
   if (field === undefined) return findNestedRecord(object) !== undefined;

@@ -21,7 +21,7 @@ export interface Product {
   readonly isUtc?: boolean;
   /** The JSON object that holds the event. */
   readonly payload?: string;
-  /** Maps the product's names to `message`, `status`, `method` and `path`. */
+  /** Maps the product's names to further ones, such as `message` and `status`. */
   readonly aliases?: Readonly<Record<string, string>>;
   /** Returns undefined to leave the level to the general rules. */
   readonly level?: (field: FieldReader) => string | undefined;
@@ -65,8 +65,9 @@ const PRODUCTS: Readonly<Record<string, Product>> = {
   "AWS Network Load Balancer": {
     layout: [
       /^tls \d\.\d \S{19,30} net\//,
-      "type version time elb listener client destination connection_time tls_handshake_time received_bytes sent_bytes incoming_tls_alert chosen_cert_arn chosen_cert_serial tls_cipher tls_protocol_version tls_named_group domain_name alpn_fe_protocol alpn_be_protocol",
+      "type version time elb listener client destination connection_time tls_handshake_time received_bytes sent_bytes incoming_tls_alert chosen_cert_arn chosen_cert_serial tls_cipher tls_protocol_version tls_named_group domain_name alpn_fe_protocol alpn_be_protocol alpn_client_preference_list tls_connection_creation_time",
     ],
+    aliases: { tls_named_group: "tls_keyexchange" },
     isUtc: true,
   },
   "AWS VPC flow log": {
@@ -135,7 +136,7 @@ const PRODUCTS: Readonly<Record<string, Product>> = {
     payload: "record",
     level: (field) => POSTGRES_LEVELS.get(field("record.error_severity") ?? ""),
   },
-  // The names of levels are translated, but their numbers are not.
+  // The names of levels are translated, but their numbers are not. .NET converts times to local time.
   "Windows event log": {
     matches: hasFields(
       ["TimeCreated", "LevelDisplayName"],

@@ -3,6 +3,7 @@
  * prefixed. The line itself stays as it is, for text filters and for output.
  */
 
+import { portableSearch } from "../../../lib/bytes/search.ts";
 import { fromUtf8 } from "../../../lib/bytes/text.ts";
 import {
   isJson,
@@ -12,17 +13,19 @@ import {
 } from "../../../lib/log-format/line-fields.ts";
 import {
   declaredLevel,
+  leadingLevel,
   levelByName,
   messageLevel,
   statedLevel,
 } from "../../../lib/log-format/message-level.ts";
 import { DOCKER_START, JSON_PREFIX, stripColours, unwrap } from "../../../lib/log-format/unwrap.ts";
+import { runOnSample } from "../../../logql/stages/run-on-sample.ts";
+import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import { DETECTED_LEVEL, LEVELS } from "../../../model/levels.ts";
 import { readLineField } from "../read-field.ts";
 import { type Field, logfmtFields, parseJson } from "../structured-line.ts";
-import { TIME_FIELDS } from "../time-fields.ts";
-import { type ColumnFormat, detectColumns, readCells } from "./columns.ts";
-import { findLineField, findNestedRecord, isEnvelope } from "./envelope.ts";
+import { type ColumnFormat, detectColumns, getColumnRoles, readCells } from "./columns.ts";
+import { findLineField, findNestedRecord, isEnvelope, MAY_BE_ENVELOPE } from "./envelope.ts";
 import { MAX_JSON_DEPTH } from "./json-document.ts";
 import {
   createCellReader,
@@ -44,7 +47,7 @@ export interface LogRecord {
   /** "" if the record has none. */
   readonly level: string;
   /** JSON objects with the fields that parsing the line would miss. The first of a name counts. */
-  readonly fields: readonly string[];
+  readonly listFields: () => readonly string[];
 }
 
 const SAMPLE_BYTES = 1 << 16;
@@ -61,6 +64,11 @@ const CONSOLE_LEVELS: readonly (readonly [RegExp, string])[] = [
   [/^(?:fehler|erreur|errore)$/i, "error"],
   [/^(?:kritisch|critique|cr[ií]tico)$/i, "critical"],
 ];
+const PARSE_JSON: LogExpr = {
+  kind: "log",
+  matchers: [],
+  stages: [{ kind: "json", extractions: [] }],
+};
 const KNOWN_PREFIX = new RegExp(`${JSON_PREFIX}\\{`);
 const GRAFANA_HEADER = /^(?:(?:Common labels|Line limit|Total bytes processed): |$)/;
 
@@ -115,13 +123,35 @@ export function readRecord(line: string, format: RecordFormat): LogRecord | unde
 }
 
 /** Returns one JSON object with the line's own fields, followed by those of its record. */
-export function mergeFields(line: string, { fields }: LogRecord): string {
+export function mergeFields(line: string, record: LogRecord): string {
+  const fields = record.listFields();
   const objects = isJson(line) ? [line, ...fields] : fields;
   const members = objects.map((object) => object.slice(1, -1).trim());
   return `{${members.filter(Boolean).join(",")}}`;
 }
 
-/** Returns a field of the line's record by name. Unlike `fields`, this includes the time column. */
+/** Like `mergeFields`, but may stop after the fields of a JSON message, which it leaves unparsed. */
+export function printLeadingFields(line: string, format: RecordFormat): string {
+  const isPlainObject = (text: string) => looksLikeObject(text) && unwrap(text).message === text;
+  if (format.kind === "envelope" && isPlainObject(line)) {
+    const object = parseObject(line) ?? {};
+    const { payload } = getProduct(format.product);
+    const field = payload && isObject(object[payload]) ? undefined : findLineField(object);
+    const message = field === undefined ? "" : (object[field] as string).trimEnd();
+    if (isPlainObject(message)) return `${line.slice(0, -1)},${message.slice(1)}`;
+  }
+  const record = readRecord(line, format);
+  if (record !== undefined) return mergeFields(unwrap(line).message, record);
+  return isPlainObject(line) ? line : "{}";
+}
+
+/** Returns the names of the fields that a record can have without spelling them out. */
+export function listImpliedNames(format: RecordFormat): string[] {
+  if (format.kind === "columns") return [...format.names, ...format.aliases.map(([name]) => name)];
+  return format.kind === "envelope" ? Object.values(getProduct(format.product).aliases ?? {}) : [];
+}
+
+/** Returns a field of the line's record by name. Unlike `listFields`, this includes the time column. */
 export function readRecordField(
   line: string,
   format: RecordFormat | undefined,
@@ -150,7 +180,7 @@ function readProductJson(
   return {
     message: record?.message ?? values.get("message") ?? line,
     level: level?.(field) ?? (record?.level || messageLevel(line)),
-    fields: [...(record?.fields ?? []), printFields([...values])],
+    listFields: () => [...(record?.listFields() ?? []), printFields([...values])],
   };
 }
 
@@ -172,36 +202,28 @@ function readEnvelope(
   return {
     message: isEnvelope(object) ? inner.message : line,
     level: chooseLevel(declaredLevel(line) || stored, inner) || messageLevel(line),
-    fields: [...inner.fields, ...labels.map(printJson)],
+    listFields: () => [...inner.listFields(), ...labels.map(printJson)],
   };
 }
 
 /** Without a level, a search would take one from the words of the line, such as `Error code`. */
 function readHeader(line: string): LogRecord {
-  return { message: "", level: messageLevel(line) && "unknown", fields: [] };
+  return { message: "", level: messageLevel(line) && "unknown", listFields: () => [] };
 }
 
 function readColumns(line: string, format: ColumnFormat): LogRecord {
   const cells = readCells(line, format);
   if (cells === undefined) return readHeader(line);
-  const values = new Map<string, string>();
-  const add = (name: string, column: number) => {
+  const { fields, messageColumns, statusColumns, levelColumns } = getColumnRoles(format);
+  const readCell = (column: number) => {
     const value = cells[column]?.trim();
-    if (value && value !== "-" && !values.has(name)) values.set(name, value);
+    return value && value !== "-" ? value : undefined;
   };
-  format.names.forEach(add);
-  for (const [alias, column] of format.aliases) add(alias, column);
-  // The timestamp belongs to the entry. As a field, it would give every line its own series.
-  const timeName = format.timeColumns.map((column) => format.names[column]).join();
-  if (TIME_FIELDS.has(timeName.toLowerCase())) values.delete(timeName);
-  const message = values.get("message");
-  values.delete("message");
+  const message = messageColumns.map(readCell).find(Boolean);
   const inner = readMessage(message ?? "", 1);
-  const status = values.get("status") ?? "";
+  const status = statusColumns.map(readCell).find(Boolean);
   // PowerShell has one column with the level's number, and another with its name.
-  const levels = format.aliases.map(([alias, column]) =>
-    alias === "level" ? toLevel(cells[column]?.trim()) : undefined,
-  );
+  const levels = levelColumns.map((column) => toLevel(readCell(column)));
   const productLevel = getProduct(format.product).level?.(createCellReader(format.names, cells));
   let level = chooseLevel(productLevel ?? levels.find(Boolean) ?? toLevel(status), inner);
   if (Math.floor(Number(status) / 100) === 5) level ||= "error";
@@ -210,8 +232,15 @@ function readColumns(line: string, format: ColumnFormat): LogRecord {
   return {
     message: message === undefined ? line : inner.message,
     level,
-    // A JSON message may have a `message` of its own, which then counts.
-    fields: [printFields([...values]), ...inner.fields, JSON.stringify({ message })],
+    listFields() {
+      const values = new Map<string, string>();
+      for (const [name, column] of fields) {
+        const value = readCell(column);
+        if (value !== undefined && !values.has(name)) values.set(name, value);
+      }
+      // A JSON message may have a `message` of its own, which then counts.
+      return [printFields([...values]), ...inner.listFields(), JSON.stringify({ message })];
+    },
   };
 }
 
@@ -224,29 +253,60 @@ function readPrefixed(line: string): LogRecord | undefined {
   const stated = statedLevel(prefix);
   // In `INFO received {…}` the object is data. After a tab it is the event, as Lambda writes it.
   const isEvent = (stated === "" || prefix.endsWith("\t")) && declaredLevel(json) !== "";
-  if (!isEvent) return { message: text, level: messageLevel(text), fields: [json] };
-  return { message: json, level: mostSevere(stated, declaredLevel(json)), fields: [json] };
+  if (!isEvent) return { message: text, level: messageLevel(text), listFields: () => [json] };
+  return {
+    message: json,
+    level: mostSevere(stated, declaredLevel(json)),
+    listFields: () => [json],
+  };
 }
 
 /** Reads a line that was inside an envelope or a cell. */
 function readMessage(text: string, depth: number): LogRecord {
   const message = unwrap(text).message.trimEnd();
+  const leading = isJson(message) ? leadingLevel(message) : undefined;
+  if (leading !== undefined && !MAY_BE_ENVELOPE.test(message))
+    return {
+      message,
+      level: leading,
+      listFields: () => (parseObject(message) ? [message] : listTextFields(message)),
+    };
   const object = parseObject(message);
   if (object !== undefined) {
     const inner =
       depth < MAX_NESTED_ENVELOPES && isEnvelope(object)
-        ? readEnvelope(message, depth + 1)
+        ? readEnvelope(message, depth + 1, object)
         : undefined;
-    if (inner !== undefined) return { ...inner, fields: [message, ...inner.fields] };
+    if (inner !== undefined)
+      return { ...inner, listFields: () => [message, ...inner.listFields()] };
     const level = messageLevel(message) || (toLevel(object["status"]) ?? "");
-    return { message, level, fields: [message] };
+    return { message, level, listFields: () => [message] };
   }
-  const prefixed = readPrefixed(message);
-  if (prefixed !== undefined) return prefixed;
+  return (
+    readPrefixed(message) ?? {
+      message,
+      level: messageLevel(message),
+      listFields: () => listTextFields(message),
+    }
+  );
+}
+
+function listTextFields(message: string): string[] {
   const pairs = message.includes("=")
     ? (logfmtFields(message) ?? [...scanLogfmtPairs(message)])
     : [];
-  return { message, level: messageLevel(message), fields: [printFields(pairs)] };
+  if (!looksLikeObject(message)) return [printFields(pairs)];
+  // As in a JSON line, the fields before a fault such as `NaN` count.
+  const [labels = []] = runOnSample(
+    PARSE_JSON,
+    [{ time: 0n, line: message, labels: [] }],
+    portableSearch,
+  );
+  return [printFields([...labels.filter(([name]) => !name.startsWith("__error")), ...pairs])];
+}
+
+function looksLikeObject(text: string): boolean {
+  return text.startsWith('{"') && text.endsWith("}");
 }
 
 /** A collector often calls every line `info`, so its level must not hide a declared error. */

@@ -3,10 +3,9 @@
  * engine processes.
  */
 
-import type { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
+import type { LineBounds, Rows } from "../../../analysis/logfile/line-splitter.ts";
 import type { LineTimestamper } from "../../../analysis/logfile/line-timestamper.ts";
 import type { LogReader } from "../../../analysis/logfile/log-reader.ts";
-import { joinEvents } from "../../../analysis/logfile/multiline.ts";
 import { utf8 } from "../../../lib/bytes/text.ts";
 import { compileMatcher, matchesAll } from "../../../lib/labels/matcher.ts";
 import { COLOUR_STARTS } from "../../../lib/log-format/unwrap.ts";
@@ -21,6 +20,8 @@ export interface FileStream {
   readonly isAny?: boolean;
   /** Whether a stack trace is joined to the preceding line. */
   readonly isMultiline?: boolean;
+  /** Whether the row of column names in a CSV file is left out. */
+  readonly omitsHeader?: boolean;
   /** The size on disk. */
   readonly bytes: number;
   /** The first timestamp, in Unix nanoseconds. */
@@ -45,6 +46,8 @@ export interface FilePart {
   /** Assigns timestamps and per-line labels to the lines. */
   readonly timestamper: LineTimestamper;
   readonly isMultiline: boolean;
+  /** The bounds of its records, if the reader has found them already. */
+  readonly csvRecords?: Rows | undefined;
   /** The number of each line, if the lines are not in the order of the file. */
   readonly lineNumbers?: readonly number[] | undefined;
 }
@@ -61,7 +64,8 @@ export async function* readFileParts(file: FileStream): AsyncGenerator<FilePart>
         text,
         timestamper: reader.timestamper,
         lineNumbers: reader.lineNumbers,
-        isMultiline: file.isMultiline === true && !reader.hasOnlySingleLines,
+        isMultiline: file.isMultiline === true && !reader.csv?.areSingleLines,
+        csvRecords: reader.csv?.bounds,
       };
     file.done(reader);
   } finally {
@@ -69,25 +73,19 @@ export async function* readFileParts(file: FileStream): AsyncGenerator<FilePart>
   }
 }
 
-/**
- * Builds a block from the lines in `bounds`, in file order. In multiline mode a row can span
- * several lines, and `firstLines` holds the index of each row's first line.
- */
+/** Builds a block from the rows in `bounds`, in file order. */
 export function parseBlock(
-  input: FilePart,
+  { text, timestamper }: Pick<FilePart, "text" | "timestamper">,
   bounds: LineBounds,
   { hasLineLabels = true, hasRecordLabel = false } = {},
-) {
-  const { text, timestamper, isMultiline } = input;
-  const firstLines = isMultiline ? joinEvents(text, bounds, timestamper) : undefined;
+): Block {
   const { starts, ends, count: rows } = bounds;
   const times = new BigInt64Array(rows);
   timestamper.fill(text, bounds, times);
   const labels = hasLineLabels && {
     metadata: timestamper.labels.column(text, bounds, { hasRecordLabel }),
   };
-  const block: Block = { rows, times, text, starts, ends, ...labels };
-  return { block, firstLines };
+  return { rows, times, text, starts, ends, ...labels };
 }
 
 export function sumBytes(files: readonly FileStream[]): number {

@@ -8,6 +8,9 @@
 import { LINE_LABELS, RECORD_LABEL } from "../../../analysis/logfile/line-labels.ts";
 import { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
 import { LineTimestamper } from "../../../analysis/logfile/line-timestamper.ts";
+import { joinEvents } from "../../../analysis/logfile/multiline.ts";
+import type { RecordFormat } from "../../../analysis/logfile/records/record.ts";
+import { fromUtf8, utf8Size } from "../../../lib/bytes/text.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { templateTexts } from "../../../logql/stages/template.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
@@ -29,6 +32,7 @@ import {
   sumBytes,
 } from "./file-reader.ts";
 import { ParallelSelector, type SelectWorker } from "./parallel-selector.ts";
+import { createRecordSelector, type RecordSelector } from "./record-selector.ts";
 
 /** Controls how a log query reads lines. */
 export interface LineOptions {
@@ -135,37 +139,53 @@ async function* readBlocks(
   file: FileStream,
   chooseFilter: (text: Uint8Array) => PartFilter,
   { numbered, isMeasured, skipsLineLabels, hasRecordLabel = false }: LineOptions,
-  { stats, clock, signal }: ScanContext,
+  { stats, clock, signal, search }: ScanContext,
 ): AsyncGenerator<SequenceBlock> {
   const needsAllLines = numbered || isMeasured;
   const pacer = new Pacer(clock, signal);
   const bounds = new LineBounds();
   let lineCount = 0;
   let partsToSkip = 0;
+  let byFields: { records: RecordFormat; select: RecordSelector | undefined } | undefined;
   stats.streams++;
   for await (const input of readFileParts(file)) {
     await pacer.step();
-    const filter = chooseFilter(input.text);
-    const canSelect = !input.isMultiline && partsToSkip-- <= 0 && filter.selector !== undefined;
+    const { text, timestamper, isMultiline, csvRecords } = input;
+    const { records } = timestamper.labels.state;
+    const filter = chooseFilter(text);
+    const hasWholeRows = !isMultiline || timestamper.csvDelimiter !== undefined;
+    const canSelect = hasWholeRows && partsToSkip-- <= 0 && filter.selector !== undefined;
     const selector = canSelect && FAST_PATHS.fileSelector.take() ? filter.selector : undefined;
-    if (needsAllLines || selector === undefined) bounds.split(input.text);
-    else await selector.select(input.text, bounds, file.stream);
-    stats.headBytes += input.text.length;
+    // To number, count or join lines, all of them are split, and the selector is applied later.
+    const selectsFirst = selector !== undefined && !needsAllLines && !isMultiline;
+    const hasRecordBounds = !selectsFirst && !needsAllLines && csvRecords !== undefined;
+    bounds.count = 0;
+    if (selectsFirst) await selector.select(text, bounds, file.stream);
+    else if (hasRecordBounds) bounds.addAll(csvRecords);
+    else bounds.split(text);
+    stats.headBytes += text.length;
     stats.headLines += bounds.count;
     const firstNumber = lineCount + 1;
     lineCount += bounds.count;
-    // To number or count lines, all of them were split above, and the selector is applied only now.
-    const keptLineIndexes = needsAllLines
-      ? selector?.local.narrow(input.text, bounds, file.stream)
-      : undefined;
-    if (selector !== undefined && fillsMostOf(input.text, bounds))
-      partsToSkip = PARTS_WITHOUT_SELECTION;
+    let lineIndexByRow =
+      isMultiline && !hasRecordBounds ? joinEvents(text, bounds, timestamper) : undefined;
+    const trackKept = (rows: Uint32Array | undefined) => {
+      if (numbered && rows) lineIndexByRow = rows.map((row) => lineIndexByRow?.[row] ?? row);
+    };
+    if (!selectsFirst) trackKept(selector?.local.narrow(text, bounds, file.stream));
+    if (selector !== undefined && hasRecordLabel && records !== undefined) {
+      if (byFields?.records !== records)
+        byFields = {
+          records,
+          select: createRecordSelector(selector.log, records, file.stream, search),
+        };
+      trackKept(byFields.select?.(text, bounds));
+    }
+    if (selector !== undefined && fillsMostOf(text, bounds)) partsToSkip = PARTS_WITHOUT_SELECTION;
+    if (file.omitsHeader && records?.kind === "columns" && records.isCsv)
+      trackKept(removeLine(records.headerLines.at(-1)!, text, bounds));
     if (bounds.count === 0) continue;
-    const { block, firstLines } = parseBlock(input, bounds, {
-      hasLineLabels: !skipsLineLabels,
-      hasRecordLabel,
-    });
-    const lineIndexByRow = firstLines ?? keptLineIndexes;
+    const block = parseBlock(input, bounds, { hasLineLabels: !skipsLineLabels, hasRecordLabel });
     const lineNumber = (row: number) => {
       const index = lineIndexByRow?.[row] ?? row;
       return input.lineNumbers?.[index] ?? firstNumber + index;
@@ -177,6 +197,20 @@ async function* readBlocks(
       lineNumber: numbered ? lineNumber : undefined,
     };
   }
+}
+
+/** Returns the original indexes of the other rows. */
+function removeLine(line: string, text: Uint8Array, bounds: LineBounds): Uint32Array {
+  const { starts, ends, count } = bounds;
+  const size = utf8Size(line);
+  const rows = new Uint32Array(count)
+    .map((_, row) => row)
+    .filter(
+      (row) =>
+        ends[row]! - starts[row]! !== size || fromUtf8(text, starts[row], ends[row]) !== line,
+    );
+  bounds.keep(rows);
+  return rows;
 }
 
 function fillsMostOf(text: Uint8Array, { starts, ends, count }: LineBounds): boolean {
@@ -242,7 +276,8 @@ export async function runTextTask(task: TextTask, context: ScanContext): Promise
   const timestamper = new LineTimestamper(task.clock);
   const bounds = new LineBounds();
   bounds.split(text);
-  const { block } = parseBlock({ text, timestamper, isMultiline }, bounds, {
+  if (isMultiline) joinEvents(text, bounds, timestamper);
+  const block = parseBlock({ text, timestamper }, bounds, {
     hasLineLabels: needsLineLabels || hasRecordLabel,
     hasRecordLabel,
   });

@@ -32,7 +32,7 @@ test("LineSelector keeps every line that the full pipeline matches, and its exac
     const text = joinLines(Array.from({ length: 300 }, () => generateJsonLine(random)));
     const bounds = new LineBounds();
     bounds.split(text);
-    return parseBlock({ text, timestamper, isMultiline: false }, bounds).block;
+    return parseBlock({ text, timestamper }, bounds);
   });
   let counted = 0;
   const searches = [

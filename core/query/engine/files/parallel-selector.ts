@@ -42,7 +42,7 @@ let lastQueryId = 0;
 export class ParallelSelector {
   /** Selects on the calling thread only. */
   readonly local: LineSelector;
-  readonly #log: LogExpr;
+  readonly log: LogExpr;
   readonly #options: ParallelSelectorOptions;
   readonly #queryId = ++lastQueryId;
   readonly #secondHalfBounds = new LineBounds();
@@ -58,7 +58,7 @@ export class ParallelSelector {
 
   constructor(consumer: LogConsumer, options: ParallelSelectorOptions) {
     this.local = new LineSelector(consumer, options.search);
-    this.#log = consumer.log;
+    this.log = consumer.log;
     this.#options = options;
   }
 
@@ -109,7 +109,7 @@ export class ParallelSelector {
       this.#sharedText = new Uint8Array(new SharedArrayBuffer(2 * text.length));
     const copy = this.#sharedText.subarray(0, text.length);
     copy.set(text);
-    const task = { queryId: this.#queryId, log: this.#log, stream, text: copy };
+    const task = { queryId: this.#queryId, log: this.log, stream, text: copy };
     const rows = await this.#options.worker!(task).catch(() => undefined);
     if (rows !== undefined) this.#workerState = "idle";
     return rows;
