@@ -1,5 +1,6 @@
 /** Finds the records of a CSV file, batch by batch, and notices quotes that break its rules. */
 
+import { CsvText } from "../../../lib/bytes/csv-kernel.ts";
 import { LineBounds } from "../line-splitter.ts";
 import { findRecordEnd, type RecordShape } from "./cells.ts";
 import type { ColumnFormat } from "./columns.ts";
@@ -27,7 +28,14 @@ export class CsvRecords {
     const shape: RecordShape = { cells: 0, hasBareQuote: false, hasOpenQuote: false };
     bounds.count = 0;
     let start = 0;
+    const kernel = CsvText.load(text);
     while (start < text.length) {
+      const ends = kernel?.findEnds(start, format.delimiter.charCodeAt(0)) ?? [];
+      for (let index = 0; index < ends.length; index++) {
+        bounds.add(text, start, ends[index]!);
+        start = ends[index]! + 1;
+      }
+      if (ends.length > 0) continue;
       let end = findRecordEnd(text, start, format.delimiter, shape);
       if (end < 0 && !isLast) break;
       if (end < 0 || isDoubtful(shape, format))

@@ -4,6 +4,7 @@
  */
 
 import { growArray } from "../../../lib/bytes/copy.ts";
+import { CsvText } from "../../../lib/bytes/csv-kernel.ts";
 import { fromUtf8, utf8, utf8Size } from "../../../lib/bytes/text.ts";
 import { DOCKER_START } from "../../../lib/log-format/unwrap.ts";
 import { sanitizeName } from "../../../logql/stages/sanitize.ts";
@@ -29,7 +30,8 @@ const DOCKER_BYTES = utf8(DOCKER_START);
 const IRREGULAR = -1;
 
 export class FieldLines {
-  text = new Uint8Array(1 << 16);
+  /** Valid until the next batch of any CSV file is read or written. */
+  text: Uint8Array = new Uint8Array(1 << 16);
   readonly bounds = new LineBounds();
   readonly #format: RecordFormat;
   readonly #cells: CellCopier | undefined;
@@ -43,6 +45,7 @@ export class FieldLines {
   write(source: Uint8Array, { starts, ends, count }: Rows): void {
     const cells = this.#cells;
     cells?.startBatch(source);
+    this.#reserve(0);
     this.bounds.count = 0;
     let size = 0;
     for (let row = 0; row < count; row++) {
@@ -69,6 +72,7 @@ export class FieldLines {
   }
 
   #reserve(bytes: number): Uint8Array {
+    this.text = this.#cells?.kernel?.reserveOutput(bytes) ?? this.text;
     while (bytes >= this.text.length) this.text = growArray(this.text);
     return this.text;
   }
@@ -84,6 +88,8 @@ class CellCopier {
   readonly #headerSizes: readonly number[];
   readonly #cellStarts: Int32Array;
   #hasTabs = false;
+  /** Holds the current batch and the output, if messages are copied. */
+  kernel: CsvText | undefined;
 
   constructor(format: ColumnFormat, labels: ReadonlySet<string>) {
     const { fields, messageColumns } = getColumnRoles(format);
@@ -103,6 +109,7 @@ class CellCopier {
   }
 
   startBatch(source: Uint8Array): void {
+    if (this.#messageColumn >= 0) this.kernel = CsvText.load(source);
     this.#hasTabs = this.#format.hasDirectives === true && source.includes(TAB);
   }
 
@@ -139,7 +146,17 @@ class CellCopier {
       if (size === IRREGULAR) return IRREGULAR;
     }
     if (this.#messageColumn >= 0)
-      return copyMessage(text, cellStarts[this.#messageColumn]!, end, separator, out, size);
+      return this.kernel === undefined
+        ? IRREGULAR
+        : copyMessage(
+            this.kernel,
+            text,
+            cellStarts[this.#messageColumn]!,
+            end,
+            separator,
+            out,
+            size,
+          );
     if (size > from + 1) size--;
     out[size] = CLOSE_BRACE;
     return size + 1;
@@ -189,6 +206,7 @@ function copyMember(
 
 /** Writes the JSON object in a quoted cell, without its opening brace. */
 function copyMessage(
+  kernel: CsvText,
   text: Uint8Array,
   start: number,
   end: number,
@@ -198,18 +216,9 @@ function copyMessage(
 ): number {
   if (separator === SPACE || text[start] !== QUOTE || text[start + 1] !== OPEN_BRACE)
     return IRREGULAR;
-  let size = from;
-  let offset = start + 2;
-  for (;;) {
-    if (offset >= end) return IRREGULAR;
-    const byte = text[offset++]!;
-    if (byte === QUOTE) {
-      if (offset === end || text[offset] !== QUOTE) break;
-      offset++;
-    }
-    out[size++] = byte;
-  }
-  if (offset < end && text[offset] !== separator) return IRREGULAR;
+  const copied = kernel.unquote(start + 2, end, separator, from);
+  if (copied <= 0) return IRREGULAR;
+  let size = from + copied;
   while (out[size - 1] === NEWLINE || out[size - 1] === RETURN || out[size - 1] === SPACE) size--;
   if (out[from] !== QUOTE || out[size - 1] !== CLOSE_BRACE) return IRREGULAR;
   // The fields of Docker's envelope are those of the line inside it.

@@ -28,6 +28,9 @@ import { planLogScan } from "../plan/physical.ts";
 import { hasColours } from "./file-reader.ts";
 import { LineSelector } from "./line-selector.ts";
 
+/** If nearly all records mention a field, the search for the others pauses for some parts. */
+const MIN_UNMENTIONED_SHARE = 0.002;
+const PARTS_TO_SKIP = 8;
 const DROP_ERRORS: Stage = { kind: "drop", names: [{ name: ERROR }, { name: DETAILS }] };
 
 /** Removes records from `bounds`, and returns the original indexes of the rest, unless all remain. */
@@ -63,13 +66,14 @@ export function createRecordSelector(
     passing: compile(...stages),
   };
   const scratch = new LineBounds();
+  let partsToSkip = 0;
 
   const selectByText = (text: Uint8Array, bounds: LineBounds) => {
-    if (byText === undefined) return undefined;
+    if (byText === undefined || partsToSkip-- > 0) return undefined;
     scratch.count = 0;
     scratch.addAll(bounds);
     const unmentioned = byText.unmentioned.narrow(text, scratch, stream);
-    if (unmentioned.length === 0) return undefined;
+    if (unmentioned.length <= MIN_UNMENTIONED_SHARE * bounds.count) partsToSkip = PARTS_TO_SKIP;
     const isDropped = new Uint8Array(bounds.count);
     for (const row of unmentioned) isDropped[row] = 1;
     for (const index of byText.passing.narrow(text, scratch, stream))
