@@ -76,8 +76,7 @@ export function unwrap(line: string): Unwrapped {
   for (let depth = 0; depth < MAX_NESTED_WRAPPERS; depth++) {
     const wrapper = findWrapper(message);
     if (wrapper === undefined) break;
-    const { pattern, groups } = wrapper;
-    const match = pattern.exec(message)!;
+    const { match, groups } = wrapper;
     // In `error  | text`, the first column is a level and not a container name.
     const startsWithName = groups[0] === "container" || groups[0] === "job";
     if (startsWithName && LEVEL_WORDS.has(match[1]!.toLowerCase())) break;
@@ -95,12 +94,17 @@ export function unwrap(line: string): Unwrapped {
   return { message, time, labels };
 }
 
-function findWrapper(line: string): (typeof PREFIXES)[number] | undefined {
+function findWrapper(
+  line: string,
+): { match: RegExpExecArray; groups: readonly string[] } | undefined {
   if (line.startsWith('{"')) return undefined;
-  const hasUnhinted = UNHINTED.test(line);
-  for (const wrapper of PREFIXES) {
-    const mayMatch = wrapper.hint === undefined ? hasUnhinted : line.includes(wrapper.hint);
-    if (mayMatch && wrapper.pattern.test(line)) return wrapper;
+  let hasUnhinted: boolean | undefined;
+  for (let index = 0; index < PREFIXES.length; index++) {
+    const { hint, pattern, groups } = PREFIXES[index]!;
+    const mayMatch =
+      hint === undefined ? (hasUnhinted ??= UNHINTED.test(line)) : line.includes(hint);
+    const match = mayMatch ? pattern.exec(line) : null;
+    if (match !== null) return { match, groups };
   }
   return undefined;
 }
