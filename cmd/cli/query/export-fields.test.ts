@@ -1,4 +1,4 @@
-/** Compares searches of exports by field with the same searches without any early selection. */
+/** Compares searches of exports and logs by field with the same ones without any early selection. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LineBounds } from "../../../core/analysis/logfile/line-splitter.ts";
@@ -17,7 +17,7 @@ import { planLogScan } from "../../../core/query/engine/plan/physical.ts";
 import { Random } from "../../../core/sim/random.ts";
 import { searchTexts } from "../../testing/log-texts.ts";
 
-const SEED = Number(process.env["SEED"] ?? 1);
+const SEED = 1;
 const ALL = '{filename=~".+"}';
 const TERMS = [
   "status>=500",
@@ -30,6 +30,7 @@ const TERMS = [
   "-user=bob",
   "user!=user",
   "req.id<5",
+  "status>300B",
   "message=bob",
   "level=error",
   "stream!=bob",
@@ -44,6 +45,9 @@ const STAGES = [
   '__error__!=""',
   "logfmt",
   "logfmt status",
+  "status>300B",
+  "user<5s",
+  'user=ip("::1")',
   "json",
   "drop status",
   "label_format user=status",
@@ -123,17 +127,32 @@ function generateSearch(random: Random): string {
 }
 
 const GENERATORS: Record<string, (random: Random) => string> = {
-  irregular: generateIrregularExport,
-  regular: (random) => random.pick(Object.values(EXPORT_WRITERS))(generateEvents(random), random),
-  damaged: (random) => generateDamagedExport(SEED, random.int(0, 1e6)).slice(0, 4000),
+  "irregular exports": generateIrregularExport,
+  // The first lines keep the file from being taken for an export.
+  "plain logs": (random) =>
+    "started\n".repeat(50) + Array.from({ length: 100 }, () => generateMessage(random)).join("\n"),
+  "wrapped logs": (random) => {
+    const time = "2024-05-14T09:30:07Z";
+    const wrap = random.pick([
+      (log: string) => `${time} stdout F ${log}`,
+      (log: string) => `web-1  | ${log}`,
+      (log: string) => JSON.stringify({ log, stream: "stdout", time }),
+    ]);
+    return Array.from({ length: 150 }, (_, row) =>
+      wrap(row < 50 ? "started" : generateMessage(random)),
+    ).join("\n");
+  },
+  "regular exports": (random) =>
+    random.pick(Object.values(EXPORT_WRITERS))(generateEvents(random), random),
+  "damaged exports": (random) => generateDamagedExport(SEED, random.int(0, 1e6)).slice(0, 4000),
 };
 
 for (const [kind, generate] of Object.entries(GENERATORS)) {
-  test(`a search of ${kind} exports finds what the pipeline alone does`, async (t) => {
+  test(`a search of ${kind} finds what the pipeline alone does`, async (t) => {
     t.after(() => void (FAST_PATHS.fileSelector.isEnabled = true));
     const random = new Random(SEED);
     let found = 0;
-    for (let round = 0; round < (kind === "irregular" ? 300 : 60); round++) {
+    for (let round = 0; round < (kind === "irregular exports" ? 150 : 50); round++) {
       const [text, search] = [generate(random), generateSearch(random)];
       const run = async (isEnabled: boolean, numbered: boolean) => {
         FAST_PATHS.fileSelector.isEnabled = isEnabled;

@@ -138,6 +138,7 @@ export class LineBounds {
 
   /** Keeps the lines with these ascending indexes. */
   keep(rows: Uint32Array): void {
+    if (rows.length === this.count) return;
     for (let index = 0; index < rows.length; index++) {
       this.starts[index] = this.starts[rows[index]!]!;
       this.ends[index] = this.ends[rows[index]!]!;

@@ -21,10 +21,11 @@ export class CsvRecords {
   split(text: Uint8Array, format: ColumnFormat, isLast: boolean): number {
     const { bounds } = this;
     this.#earlierRows += bounds.count;
-    bounds.split(text);
     this.areSingleLines = true;
-    if (!text.includes(QUOTE)) return text.length;
-    const lineCount = bounds.count;
+    if (!text.includes(QUOTE)) {
+      bounds.split(text);
+      return text.length;
+    }
     const shape: RecordShape = { cells: 0, hasBareQuote: false, hasOpenQuote: false };
     bounds.count = 0;
     let start = 0;
@@ -45,7 +46,10 @@ export class CsvRecords {
       bounds.add(text, start, end);
       start = end + 1;
     }
-    this.areSingleLines = bounds.count === lineCount;
+    for (let row = 0; row < bounds.count && this.areSingleLines; row++) {
+      const newline = text.indexOf(NEWLINE, bounds.starts[row]);
+      this.areSingleLines = newline < 0 || newline >= bounds.ends[row]!;
+    }
     return Math.min(start, text.length);
   }
 }

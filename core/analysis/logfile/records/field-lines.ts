@@ -33,12 +33,12 @@ export class FieldLines {
   /** Valid until the next batch of any CSV file is read or written. */
   text: Uint8Array = new Uint8Array(1 << 16);
   readonly bounds = new LineBounds();
-  readonly #format: RecordFormat;
+  readonly #format: RecordFormat | undefined;
   readonly #cells: CellCopier | undefined;
 
-  constructor(format: RecordFormat, labels: ReadonlySet<string>) {
+  constructor(format: RecordFormat | undefined, labels: ReadonlySet<string>) {
     this.#format = format;
-    this.#cells = format.kind === "columns" ? new CellCopier(format, labels) : undefined;
+    this.#cells = format?.kind === "columns" ? new CellCopier(format, labels) : undefined;
   }
 
   /** Replaces the lines with one for each record. The source must have no colour codes. */

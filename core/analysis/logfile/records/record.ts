@@ -69,6 +69,7 @@ const PARSE_JSON: LogExpr = {
   matchers: [],
   stages: [{ kind: "json", extractions: [] }],
 };
+const ANY_PREFIX = new RegExp(JSON_PREFIX);
 const KNOWN_PREFIX = new RegExp(`${JSON_PREFIX}\\{`);
 const GRAFANA_HEADER = /^(?:(?:Common labels|Line limit|Total bytes processed): |$)/;
 
@@ -131,7 +132,8 @@ export function mergeFields(line: string, record: LogRecord): string {
 }
 
 /** Like `mergeFields`, but may stop after the fields of a JSON message, which it leaves unparsed. */
-export function printLeadingFields(line: string, format: RecordFormat): string {
+export function printLeadingFields(line: string, format: RecordFormat | undefined): string {
+  if (format === undefined) return line.replace(ANY_PREFIX, "");
   const isPlainObject = (text: string) => looksLikeObject(text) && unwrap(text).message === text;
   if (format.kind === "envelope" && isPlainObject(line)) {
     const object = parseObject(line) ?? {};

@@ -146,7 +146,9 @@ async function* readBlocks(
   const bounds = new LineBounds();
   let lineCount = 0;
   let partsToSkip = 0;
-  let byFields: { records: RecordFormat; select: RecordSelector | undefined } | undefined;
+  let byFields:
+    | { format: RecordFormat | undefined; select: RecordSelector | undefined }
+    | undefined;
   stats.streams++;
   for await (const input of readFileParts(file)) {
     await pacer.step();
@@ -173,11 +175,12 @@ async function* readBlocks(
       if (numbered && rows) lineIndexByRow = rows.map((row) => lineIndexByRow?.[row] ?? row);
     };
     if (!selectsFirst) trackKept(selector?.local.narrow(text, bounds, file.stream));
-    if (selector !== undefined && hasRecordLabel && records !== undefined) {
-      if (byFields?.records !== records)
+    if (selector !== undefined && !selector.local.isExact && filter.log === undefined) {
+      const format = hasRecordLabel ? records : undefined;
+      if (byFields === undefined || byFields.format !== format)
         byFields = {
-          records,
-          select: createRecordSelector(selector.log, records, file.stream, search),
+          format,
+          select: createRecordSelector(selector.log, format, file.stream, search),
         };
       trackKept(byFields.select?.(text, bounds));
     }

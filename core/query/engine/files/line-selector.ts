@@ -18,7 +18,9 @@ import { compilePipeline, type MarkDropped, splitTail } from "../../../logql/sta
 import type { LokiStage } from "../../../logql/stages/reorder.ts";
 import { StageRunner } from "../../../logql/stages/stage-runner.ts";
 import { TRAITS } from "../../../logql/stages/traits.ts";
+import type { Stage } from "../../../logql/syntax/ast-stages.ts";
 import type { Block, StreamId } from "../../../model/block.ts";
+import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import type { Labels } from "../../../model/labels.ts";
 import type { ByteSearch } from "../../../ports/byte-search.ts";
 import { createRowFilter } from "../operators/text/block-pipeline.ts";
@@ -27,6 +29,7 @@ import type { LogConsumer } from "../plan/physical.ts";
 import { splitLineFilters } from "../plan/rewrite.ts";
 import { compileLabelNeedles } from "./label-needles.ts";
 import { compilePrefilter, hasManyCandidates, type Prefilter } from "./prefilter.ts";
+import { DROP_ERRORS, listValueFilters, takeWhileFieldsStay } from "./value-filters.ts";
 
 /** A kernel search that finds too many candidates is turned off for this many buffers. */
 const BUFFERS_TO_SKIP = 32;
@@ -45,7 +48,8 @@ export class LineSelector {
   readonly #prefilter: Prefilter | undefined;
   /** Runs the leading stages that need only the text, and extracts only the fields that they test. */
   readonly #runner: StageRunner;
-  readonly #markDropped: MarkDropped | undefined;
+  /** Each sees only the rows that those before it leave. */
+  readonly #rowFilters: readonly MarkDropped[];
   /** Returns the needles of the label filters, which depend on a stream's label names. */
   readonly #compileLabelNeedles: (labels: Labels) => NeedleSearch | undefined;
   readonly #labelNeedles = new Map<string, NeedleSearch | undefined>();
@@ -68,7 +72,12 @@ export class LineSelector {
     this.#needles = findRarestNeedles(stages, search);
     this.#needlesDecide = stages.length === 1 && this.#needles?.isExact === true;
     this.#prefilter = compilePrefilter(searches, search);
-    this.#markDropped = createRowFilter({ ...log, stages }, { search });
+    const compile = (stages: readonly Stage[]) =>
+      createRowFilter({ ...log, stages }, { search }) ?? [];
+    this.#rowFilters = listEarlyPipelines(stages)
+      .flatMap(compile)
+      .map(pauseWhileUseless)
+      .concat(compile(stages));
     this.#compileLabelNeedles = (labels) =>
       this.#prefilter === undefined
         ? compileLabelNeedles(labelPredicates, labels, search)
@@ -134,12 +143,36 @@ export class LineSelector {
     base.refresh();
     const block: Block = { rows: count, times: NO_TIMES, text, starts, ends };
     const selection = runner.select(block, { first: 0, end: count });
-    const markDropped = this.#markDropped;
-    if (markDropped)
+    for (const markDropped of this.#rowFilters)
       selection.narrow(block, { mark: (...args) => markDropped(stream, ...args) }, false);
     const rows = selection.view();
     return runner.work.length === 0 ? rows : rows.filter((row) => runner.process(block, row, base));
   }
+}
+
+/**
+ * A search tries several parsers in turn, of which one usually finds the field. Returns a pipeline
+ * for each leading `json` or `logfmt` that another parser follows, which tests the fields so far.
+ */
+function listEarlyPipelines(stages: readonly LokiStage[]): Stage[][] {
+  const { rest } = splitLineFilters(stages);
+  const pipelines: Stage[][] = [];
+  for (const [index, stage] of rest.slice(0, 2).entries()) {
+    if (!("extractions" in stage) || stage.extractions.length > 0) break;
+    const later = takeWhileFieldsStay(rest.slice(index + 1));
+    if (later.some(({ kind }) => TRAITS[kind].isParser))
+      pipelines.push([...rest.slice(0, index + 1), DROP_ERRORS, ...listValueFilters(later, [])]);
+  }
+  return pipelines;
+}
+
+function pauseWhileUseless(markDropped: MarkDropped): MarkDropped {
+  let buffersToSkip = 0;
+  return (stream, block, rows, marks) => {
+    if (rows.length < FAST_PATHS.textColumns.thresholds.minRows || buffersToSkip-- > 0) return;
+    markDropped(stream, block, rows, marks);
+    if (!marks.subarray(0, rows.length).includes(1)) buffersToSkip = BUFFERS_TO_SKIP;
+  };
 }
 
 /** Returns the most selective search among the line filters that are not negated. */

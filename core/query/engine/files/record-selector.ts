@@ -6,93 +6,103 @@
  * not mention any of the fields, it is ruled out by the stages that read its plain text.
  */
 
-import {
-  LINE_LABELS,
-  RECORD_LABEL,
-  SAVED_LINE_LABEL,
-} from "../../../analysis/logfile/line-labels.ts";
+import { LINE_LABELS, SAVED_LINE_LABEL } from "../../../analysis/logfile/line-labels.ts";
 import { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
 import { FieldLines } from "../../../analysis/logfile/records/field-lines.ts";
 import { listImpliedNames, type RecordFormat } from "../../../analysis/logfile/records/record.ts";
-import { TEXT_MATCH_PREFIX } from "../../../logql/search/text-conditions.ts";
-import { DETAILS, ERROR } from "../../../logql/stages/error-labels.ts";
+import { ERROR } from "../../../logql/stages/error-labels.ts";
 import { bareName } from "../../../logql/stages/name-table.ts";
 import { sanitizeName } from "../../../logql/stages/sanitize.ts";
 import { TRAITS } from "../../../logql/stages/traits.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
-import type { LabelFilter, Stage } from "../../../logql/syntax/ast-stages.ts";
+import type { Stage } from "../../../logql/syntax/ast-stages.ts";
 import type { StreamId } from "../../../model/block.ts";
 import type { ByteSearch } from "../../../ports/byte-search.ts";
-import { comparedName, labelUsage, readsError } from "../plan/label-usage.ts";
+import { comparedName, labelUsage } from "../plan/label-usage.ts";
 import { planLogScan } from "../plan/physical.ts";
 import { hasColours } from "./file-reader.ts";
 import { LineSelector } from "./line-selector.ts";
+import { DROP_ERRORS, listValueFilters, takeWhileFieldsStay } from "./value-filters.ts";
 
 /** If nearly all records mention a field, the search for the others pauses for some parts. */
 const MIN_UNMENTIONED_SHARE = 0.002;
-const PARTS_TO_SKIP = 8;
-const DROP_ERRORS: Stage = { kind: "drop", names: [{ name: ERROR }, { name: DETAILS }] };
+const PARTS_TO_SKIP = 16;
 
 /** Removes records from `bounds`, and returns the original indexes of the rest, unless all remain. */
 export type RecordSelector = (text: Uint8Array, bounds: LineBounds) => Uint32Array | undefined;
 
-/** Returns undefined unless the query filters by the fields of records. */
+/** Returns undefined unless the query filters by fields. Without a format, a record is a line with a prefix. */
 export function createRecordSelector(
   log: LogExpr,
-  format: RecordFormat,
+  format: RecordFormat | undefined,
   stream: StreamId,
   search: ByteSearch,
 ): RecordSelector | undefined {
   const stages = findStagesAfterFields(log.stages);
   const outside = [...LINE_LABELS, ...stream.labels.map(([name]) => name)];
-  const isField = (name: string) =>
-    !name.startsWith("__") &&
-    !name.startsWith(TEXT_MATCH_PREFIX) &&
-    bareName(name) === name &&
-    !outside.includes(name);
-  const filters = stages.flatMap((stage): Stage[] => {
-    const filter = stage.kind === "label-filter" ? passIfMissing(stage.filter, isField) : undefined;
-    return filter === undefined ? [] : [{ kind: "label-filter", filter }];
-  });
+  const filters = listValueFilters(stages, outside);
   if (filters.length === 0) return undefined;
   const compile = (...stages: Stage[]) => new LineSelector(planLogScan({ ...log, stages }), search);
   const lines = new FieldLines(format, new Set(listTestedLabels(filters)));
   const byValue = compile({ kind: "json", extractions: [] }, DROP_ERRORS, ...filters);
-  const words = listMentions(stages, format);
-  const byText = words && {
-    unmentioned: compile(
-      ...words.map((match): Stage => ({ kind: "line-filter", op: "!=", match, ip: false, or: [] })),
-    ),
-    passing: compile(...stages),
-  };
-  const scratch = new LineBounds();
-  let partsToSkip = 0;
-
-  const selectByText = (text: Uint8Array, bounds: LineBounds) => {
-    if (byText === undefined || partsToSkip-- > 0) return undefined;
-    scratch.count = 0;
-    scratch.addAll(bounds);
-    const unmentioned = byText.unmentioned.narrow(text, scratch, stream);
-    if (unmentioned.length <= MIN_UNMENTIONED_SHARE * bounds.count) partsToSkip = PARTS_TO_SKIP;
-    const isDropped = new Uint8Array(bounds.count);
-    for (const row of unmentioned) isDropped[row] = 1;
-    for (const index of byText.passing.narrow(text, scratch, stream))
-      isDropped[unmentioned[index]!] = 0;
-    const rows = new Uint32Array(bounds.count)
-      .map((_, row) => row)
-      .filter((row) => isDropped[row] === 0);
-    bounds.keep(rows);
-    return rows;
-  };
-
-  return (text, bounds) => {
-    if (hasColours(text, search)) return undefined;
-    const earlier = selectByText(text, bounds);
+  const selectByValue: RecordSelector = (text, bounds) => {
     lines.write(text, bounds);
     const rows = byValue.narrow(lines.text, lines.bounds, stream);
     bounds.keep(rows);
-    return earlier === undefined ? rows : rows.map((row) => earlier[row]!);
+    return rows;
   };
+  let byText: LineSelector | undefined;
+  const scratch = new LineBounds();
+
+  /** Decides about the records that contain none of the words. */
+  const createTextSelector = (words: readonly string[]): RecordSelector => {
+    const lacksWords = compile(
+      ...words.map((match): Stage => ({ kind: "line-filter", op: "!=", match, ip: false, or: [] })),
+    );
+    let partsToSkip = 0;
+    return (text, bounds) => {
+      if (partsToSkip-- > 0) return undefined;
+      scratch.count = 0;
+      scratch.addAll(bounds);
+      const unmentioned = lacksWords.narrow(text, scratch, stream);
+      if (unmentioned.length <= MIN_UNMENTIONED_SHARE * bounds.count) {
+        partsToSkip = PARTS_TO_SKIP;
+        return undefined;
+      }
+      byText ??= compile(...stages);
+      const passing = byText.narrow(text, scratch, stream);
+      const rows =
+        unmentioned.length === bounds.count
+          ? passing
+          : listRemaining(bounds.count, unmentioned, passing);
+      bounds.keep(rows);
+      return rows;
+    };
+  };
+
+  // Behind a mere prefix, only a JSON object has fields.
+  const wordLists = [format === undefined ? ["{"] : undefined, listMentions(stages, format)];
+  const selectors = [
+    ...wordLists.filter((words) => words !== undefined).map(createTextSelector),
+    selectByValue,
+  ];
+  return (text, bounds) => {
+    if (hasColours(text, search)) return undefined;
+    return selectors.reduce((earlier: Uint32Array | undefined, select) => {
+      const rows = select(text, bounds);
+      return earlier && rows ? rows.map((row) => earlier[row]!) : (rows ?? earlier);
+    }, undefined);
+  };
+}
+
+/** Returns the rows that were not tested, or whose index in `tested` is in `passing`. */
+function listRemaining(count: number, tested: Uint32Array, passing: Uint32Array): Uint32Array {
+  const isDropped = new Uint8Array(count);
+  for (let index = 0; index < tested.length; index++) isDropped[tested[index]!] = 1;
+  for (let index = 0; index < passing.length; index++) isDropped[tested[passing[index]!]!] = 0;
+  const rows = new Uint32Array(count - tested.length + passing.length);
+  for (let row = 0, size = 0; row < count; row++) if (isDropped[row] === 0) rows[size++] = row;
+  return rows;
 }
 
 /**
@@ -100,9 +110,7 @@ export function createRecordSelector(
  * may change a field or the line.
  */
 function findStagesAfterFields(stages: readonly Stage[]): readonly Stage[] {
-  const first = stages.findIndex(
-    (stage) => stage.kind === "line-format" && stage.template.includes(RECORD_LABEL),
-  );
+  const first = stages.findIndex(({ kind }) => kind === "line-format");
   const last = stages.findIndex(
     (stage) => stage.kind === "drop" && stage.names[0]?.name === SAVED_LINE_LABEL,
   );
@@ -123,44 +131,15 @@ function findStagesAfterFields(stages: readonly Stage[]): readonly Stage[] {
           kind === "template" && [SAVED_LINE_LABEL, ...LINE_LABELS].includes(name),
       ));
   if (!stages.slice(0, first).every(setsNoField)) return [];
-  const kept: Stage[] = [];
-  let mayHaveError = true;
-  for (const stage of stages.slice(last + 1)) {
-    const { isFilter, values } = TRAITS[stage.kind];
-    // A parser with arguments replaces the labels that it names.
-    const addsFields =
-      values !== undefined && !("extractions" in stage && stage.extractions.length > 0);
-    if (JSON.stringify(stage) === JSON.stringify(DROP_ERRORS)) mayHaveError = false;
-    else if (!(isFilter || addsFields)) break;
-    // The error may come from the fields, which the text alone does not show.
-    if (!(mayHaveError && readsError(stage))) kept.push(stage);
-  }
-  return kept;
-}
-
-/** Weakens a filter, so that it fails only on the values of fields. Undefined passes everything. */
-function passIfMissing(
-  filter: LabelFilter,
-  isField: (name: string) => boolean,
-): LabelFilter | undefined {
-  if ("left" in filter) {
-    const left = passIfMissing(filter.left, isField);
-    const right = passIfMissing(filter.right, isField);
-    if (left && right) return { kind: filter.kind, left, right };
-    return filter.kind === "and" ? (left ?? right) : undefined;
-  }
-  const name = comparedName(filter);
-  if (filter.kind === "ip" || !isField(name)) return undefined;
-  return {
-    kind: "or",
-    left: { kind: "string", matcher: { name, op: "=", value: "" } },
-    right: filter,
-  };
+  return takeWhileFieldsStay(stages.slice(last + 1));
 }
 
 /** Returns texts of which a record contains one if it has a field that the stages test. */
-function listMentions(stages: readonly Stage[], format: RecordFormat): string[] | undefined {
-  const implied = listImpliedNames(format).map(sanitizeName);
+function listMentions(
+  stages: readonly Stage[],
+  format: RecordFormat | undefined,
+): string[] | undefined {
+  const implied = format ? listImpliedNames(format).map(sanitizeName) : [];
   const names = listTestedLabels(stages).filter((name) => name !== ERROR);
   if (
     names.some((name) => implied.includes(name) || name.startsWith("__") || bareName(name) !== name)
