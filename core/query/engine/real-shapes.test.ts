@@ -116,6 +116,14 @@ test("an aggregation tells its inner series apart without their labels", async (
   assert.ok(takeFastPathUses().seriesDigests! >= 2);
 });
 
+test("the columns drop rows even if the series need too many of them", async () => {
+  const check = await load((row) =>
+    Array.from({ length: 60 }, (_, key) => `k${key}=${row}`).join(" "),
+  );
+  const { readLines } = await check('count(rate({app="x"} | logfmt | k59 < 3 [20s]))');
+  assert.ok(readLines > 0 && readLines < ROWS / 10, `${readLines}`);
+});
+
 test("filters on a wrapped line use the index, and find a value behind any escapes", async () => {
   const levels = [
     "fatal",

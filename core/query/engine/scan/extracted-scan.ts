@@ -15,7 +15,6 @@ import type {
   ColumnConsumer,
 } from "../operators/columns/column-pipeline.ts";
 import { loadMetadata } from "../operators/columns/index-pipeline.ts";
-import { findRowFilters } from "../operators/text/block-pipeline.ts";
 import {
   FILTER_FAILS,
   FILTER_PASSES,
@@ -25,6 +24,7 @@ import type { FilterStep } from "../operators/text/extractor.ts";
 import { createFilterStep, TextPipeline } from "../operators/text/text-pipeline.ts";
 import type { Consumer, MetricConsumer } from "../plan/physical.ts";
 import { splitLineFilters } from "../plan/rewrite.ts";
+import { findRowFilters } from "../plan/row-filters.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import type { GroupRuns } from "./batch-rows.ts";
 import { type ColumnCacheOptions, ColumnLoader, type WantedRows } from "./column-cache.ts";

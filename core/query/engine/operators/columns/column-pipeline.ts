@@ -43,12 +43,8 @@ import {
 } from "../../../../ports/chunk-index.ts";
 import { Interner } from "../../../../storage/segment/interner.ts";
 import { templateMayReadAnything } from "../../plan/label-usage.ts";
-import {
-  describeTextNeed,
-  type LogConsumer,
-  type MetricConsumer,
-  needsText,
-} from "../../plan/physical.ts";
+import { describeTextNeed, type MetricConsumer, needsText } from "../../plan/physical.ts";
+import type { RowFilters } from "../../plan/row-filters.ts";
 import type { PipelineContext } from "../../runtime/context.ts";
 import {
   type ColumnParser,
@@ -84,7 +80,7 @@ export type ColumnContext = Pick<PipelineContext, "search"> &
   Partial<Pick<PipelineContext, "clock">>;
 
 /** What the pipeline needs of a consumer. */
-export type ColumnConsumer = MetricConsumer | Pick<LogConsumer, "kind" | "log" | "usage">;
+export type ColumnConsumer = MetricConsumer | RowFilters;
 
 /**
  * Returns what stands in for a stage that may read the line: a parser on columns, a `regexp` that

@@ -4,11 +4,12 @@ import { runStepsPaced } from "../../../../lib/concurrency/steps.ts";
 import { FAST_PATHS } from "../../../../model/fast-paths.ts";
 import type { Column, Shapes } from "../../../../ports/chunk-index.ts";
 import { hasName } from "../../plan/label-usage.ts";
-import type { Consumer } from "../../plan/physical.ts";
+import { findSampleFilters } from "../../plan/row-filters.ts";
 import type { ScanContext } from "../../runtime/context.ts";
 import {
   type BatchResult,
   type ColumnBatch,
+  type ColumnConsumer,
   ColumnPipeline,
   type CompileLineStage,
   type LoadedColumns,
@@ -24,15 +25,17 @@ interface IndexParser {
 }
 
 export class IndexPipeline {
-  readonly #consumer: Consumer;
+  readonly #consumer: ColumnConsumer;
   readonly #context: ScanContext;
   readonly #pacer: Pacer;
   readonly #pipeline: ColumnPipeline;
   readonly #parsers: IndexParser[] = [];
+  /** Drops rows where the samples need more labels than the columns can give. */
+  #filters: IndexPipeline | undefined;
   #regexpCount = 0;
 
   /** Throws BadRequest for an invalid stage. */
-  constructor(consumer: Consumer, context: ScanContext) {
+  constructor(consumer: ColumnConsumer, context: ScanContext) {
     this.#consumer = consumer;
     this.#context = context;
     this.#pacer = new Pacer(context.clock, context.signal);
@@ -50,6 +53,19 @@ export class IndexPipeline {
    * are safe.
    */
   async run(batch: ColumnBatch): Promise<BatchResult> {
+    const result = await this.#evaluate(batch);
+    const { tuples, outcomes } = result;
+    const filters = this.#consumer.kind === "metric" && findSampleFilters(this.#consumer);
+    if (!filters || !outcomes.some((outcome) => typeof outcome === "string")) return result;
+    this.#filters ??= new IndexPipeline(filters, this.#context);
+    const filtered = await this.#filters.run(batch);
+    for (let position = 0; position < tuples.length; position++)
+      if (filtered.outcomes[filtered.tuples[position]!] === undefined)
+        tuples[position] = outcomes.length;
+    return { tuples, outcomes: [...outcomes, undefined] };
+  }
+
+  async #evaluate(batch: ColumnBatch): Promise<BatchResult> {
     const { group, rows } = batch;
     const pipeline = this.#pipeline;
     const columns = this.fixedOutcome ?? (await this.#loadColumns(batch));

@@ -9,16 +9,14 @@ import { getExtractKernel } from "../../../../lib/bytes/extract-kernel.ts";
 import { utf8 } from "../../../../lib/bytes/text.ts";
 import { runStepsSync } from "../../../../lib/concurrency/steps.ts";
 import { metadataName } from "../../../../lib/labels/metadata-name.ts";
-import { type MarkDropped, splitTail } from "../../../../logql/stages/pipeline.ts";
-import { TRAITS } from "../../../../logql/stages/traits.ts";
+import type { MarkDropped } from "../../../../logql/stages/pipeline.ts";
 import type { LogExpr } from "../../../../logql/syntax/ast.ts";
 import type { Block, MetadataColumn, StreamId } from "../../../../model/block.ts";
 import { FAST_PATHS } from "../../../../model/fast-paths.ts";
 import { ABSENT, type Column, UNKNOWN } from "../../../../ports/chunk-index.ts";
-import { labelUsage, readsError } from "../../plan/label-usage.ts";
+import { readsError } from "../../plan/label-usage.ts";
 import { withoutRanking } from "../../plan/ranking.ts";
-import { splitLineFilters } from "../../plan/rewrite.ts";
-import { ONE_GROUP } from "../../plan/scans.ts";
+import { findRowFilters, findSampleFilters } from "../../plan/row-filters.ts";
 import type { BatchResult, ColumnConsumer, ColumnContext } from "../columns/column-pipeline.ts";
 import { GrowingColumn } from "./extracted-columns.ts";
 import { Extractor, listPositions } from "./extractor.ts";
@@ -27,14 +25,6 @@ import { TextPipeline } from "./text-pipeline.ts";
 /** After this many rows, the path is given up if the stages ran for too many of them anyway. */
 const TRIAL_ROWS = 4096;
 const MAX_EVALUATED_FRACTION = 0.7;
-
-/** Returns the stages of a log query that decide, after its line filters, which rows it drops. */
-export function findRowFilters(log: LogExpr): ColumnConsumer | undefined {
-  const { rest } = splitLineFilters(splitTail(log.stages).stages);
-  const stages = rest.slice(0, rest.findLastIndex(({ kind }) => TRAITS[kind].isFilter) + 1);
-  if (stages.length === 0) return undefined;
-  return { kind: "log", log: { ...log, stages }, usage: labelUsage(stages, ONE_GROUP) };
-}
 
 /** Returns a filter for the rows of a log query, unless no stage after its line filters drops any. */
 export function createRowFilter(log: LogExpr, context: ColumnContext): MarkDropped | undefined {
@@ -61,7 +51,10 @@ export class BlockPipeline {
   #evaluatedRows = 0;
 
   constructor(consumer: ColumnConsumer, context: ColumnContext) {
-    this.#consumer = consumer.kind === "metric" ? withoutRanking(consumer) : consumer;
+    this.#consumer =
+      consumer.kind === "metric"
+        ? (findSampleFilters(consumer) ?? withoutRanking(consumer))
+        : consumer;
     this.#context = context;
   }
 
