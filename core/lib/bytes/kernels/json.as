@@ -3,6 +3,7 @@
 // stage may or may not enter that value. A function that finds an address returns `end` or more if
 // there is none.
 import { REJECT, findIndex, findKey, keyAction, keySize, predictKey, startKeys } from "./keys";
+import { expectsUnwantedKey, matchSuccessor, previous, setPrevious } from "./keys";
 import { byteAt, equalBytes, repeated } from "./lines";
 import { ARRAY, ENTERS_ARRAY, ENTERS_OBJECT, IRREGULAR, IS_IRREGULAR, NULL, OBJECT } from "./members";
 import { SCALAR, STRING, VALID, addMember, dropMembersFrom, hasWantedMembers } from "./members";
@@ -29,6 +30,7 @@ const COMMA = 0x2c;
 const DASH = 0x2d;
 const COLON = 0x3a;
 const OPEN_ARRAY = 0x5b;
+const BACKSLASH = 0x5c;
 const CLOSE_ARRAY = 0x5d;
 const LETTER_E = 0x65;
 const OPEN_OBJECT = 0x7b;
@@ -65,7 +67,10 @@ function scanContainer(start: i32, end: i32, scope: i32, depth: i32): i32 {
     let key = 0;
     if (closing == CLOSE_OBJECT) {
       if (byteAt(at++) != QUOTE) return -OBJECT_ERROR;
-      if (scope != 0) key = predictKey(scope, at, end);
+      if (scope != 0) {
+        if (expectsUnwantedKey()) at = skipUnwantedMembers(at, end, scope);
+        key = predictKey(scope, at, end);
+      }
       if (key != 0) at += keySize(key);
       else {
         const keyEnd = stringEnd(at, end);
@@ -94,6 +99,36 @@ function scanContainer(start: i32, end: i32, scope: i32, depth: i32): i32 {
     if (at >= end) return -ARRAY_ERROR;
   }
   return at + 1;
+}
+
+/**
+ * Advances from the text of one key to that of a later one, as long as the members are expected,
+ * unwanted and plain. It calls nothing, so that its variables stay in registers.
+ */
+function skipUnwantedMembers(start: i32, end: i32, scope: i32): i32 {
+  let key = previous;
+  let at = start;
+  while (true) {
+    const next = matchSuccessor(key, scope, at, end);
+    if (next == 0 || keyAction(next) != 0) break;
+    let stop = at + keySize(next) + 1;
+    if (<i32>load<u16>(stop) == (COLON | (QUOTE << 8))) {
+      let mask = 0;
+      for (stop += 2; stop < end; stop += 16) {
+        const bytes = v128.load(stop);
+        mask = i8x16.bitmask(v128.or(equalBytes(bytes, QUOTE), equalBytes(bytes, BACKSLASH)));
+        if (mask != 0) break;
+      }
+      stop += ctz(mask);
+      if (byteAt(stop++) != QUOTE) break;
+    } else if (byteAt(stop) == COLON && <u32>(byteAt(stop + 1) - 0x30) < 10) stop = numberEnd(stop + 1, end);
+    else break;
+    if (stop + 2 >= end || <i32>load<u16>(stop) != (COMMA | (QUOTE << 8))) break;
+    at = stop + 2;
+    key = next;
+  }
+  setPrevious(key);
+  return at;
 }
 
 /** Returns the end of the value, or a negated outcome. */

@@ -38,7 +38,7 @@ export const KEYS_END = ENTRIES_LIMIT + 1024;
 store<i32>(REJECTED, REJECT, ACTION);
 
 let entriesEnd = ENTRIES;
-let previous = REJECTED;
+export let previous = REJECTED;
 let lineFormat = 0;
 
 @inline
@@ -64,12 +64,31 @@ export function keySize(entry: i32): i32 {
 /** Returns the entry of the expected key if it is at `start` with its terminator, and otherwise 0. */
 @inline
 export function predictKey(scope: i32, start: i32, end: i32): i32 {
-  const entry = load<i32>(previous, SUCCESSOR);
+  const entry = matchSuccessor(previous, scope, start, end);
+  if (entry != 0) previous = entry;
+  return entry;
+}
+
+@inline
+export function matchSuccessor(key: i32, scope: i32, start: i32, end: i32): i32 {
+  const entry = load<i32>(key, SUCCESSOR);
   if (entry == 0 || load<i32>(entry, SCOPE) != scope) return 0;
   const size = keySize(entry);
-  if (start + size >= end || !isSameText(entry + TEXT, start, size + 1)) return 0;
+  if (start + size >= end) return 0;
+  const same = ctz(~i8x16.bitmask(i8x16.eq(v128.load(entry, TEXT), v128.load(start))));
+  if (same > size) return entry;
+  return same == 16 && isSameText(entry + TEXT + 16, start + 16, size - 15) ? entry : 0;
+}
+
+@inline
+export function expectsUnwantedKey(): bool {
+  const entry = load<i32>(previous, SUCCESSOR);
+  return entry != 0 && keyAction(entry) == 0;
+}
+
+@inline
+export function setPrevious(entry: i32): void {
   previous = entry;
-  return entry;
 }
 
 export function findKey(scope: i32, start: i32, end: i32, terminator: i32): i32 {

@@ -105,8 +105,9 @@ export class BlockPipeline {
 /** Counts the runs of the stages: one for each tuple, and one for each row that needs its text. */
 function countEvaluations({ tuples, outcomes }: BatchResult): number {
   let count = outcomes.length;
-  if (outcomes.some((outcome) => typeof outcome === "string"))
-    for (const tuple of tuples) if (typeof outcomes[tuple] === "string") count++;
+  const needsText = Uint8Array.from(outcomes, (outcome) => Number(typeof outcome === "string"));
+  if (needsText.includes(1))
+    for (let index = 0; index < tuples.length; index++) count += needsText[tuples[index]!]!;
   return count;
 }
 
