@@ -22,7 +22,6 @@ import { DETAILS, ERROR } from "./error-labels.ts";
 import type { LabelBuilder } from "./label-builder.ts";
 import { type LabelSet, type LabelSetInterner, sourceName } from "./label-set.ts";
 import type { NameTable } from "./name-table.ts";
-import { DIGEST_LABEL, SeriesDigester } from "./series-digest.ts";
 
 /** A row's difference from its stream, and the resulting label set. */
 interface Entry {
@@ -110,8 +109,6 @@ export class LabelSetCache {
         if (value !== undefined)
           this.#addToDifference(id, value, labels.getHash(id), labels.getOrigin(id));
       }
-      const { others } = projection;
-      if (others !== undefined) this.#addParsed(others.id, others.digester.digest(labels));
       return;
     }
     const without = projection.kind === "without" ? projection.ids : undefined;
@@ -122,10 +119,10 @@ export class LabelSetCache {
       this.#addToDifference(id, value, labels.hash(slot), labels.category(slot));
     }
     for (const id of labels.deleted) this.#addToDifference(~id, "", 0, STREAM);
-    if (labels.error !== "") this.#addParsed(this.#errorId, labels.error);
+    if (labels.error !== "") this.#pushError(this.#errorId, labels.error);
     // If `__error__` was dropped, a grouping omits `__error_details__` too.
     if (labels.details !== "" && projection.kind === "all") {
-      this.#addParsed(this.#detailsId, labels.details);
+      this.#pushError(this.#detailsId, labels.details);
     }
   }
 
@@ -141,7 +138,7 @@ export class LabelSetCache {
     for (const id of labels.deleted) this.#addToDifference(~id, "", 0, STREAM);
   }
 
-  #addParsed(id: number, text: string): void {
+  #pushError(id: number, text: string): void {
     this.#addToDifference(id, text, hashText(text), PARSED);
   }
 
@@ -252,12 +249,7 @@ function mixHash(hash: number, a: number, b: number): number {
 export type Projection =
   | { readonly kind: "all" }
   | { readonly kind: "sources" }
-  | {
-      readonly kind: "by";
-      readonly ids: readonly number[];
-      /** If set, one more label tells apart the rows that differ in the other labels. */
-      readonly others?: { readonly id: number; readonly digester: SeriesDigester };
-    }
+  | { readonly kind: "by"; readonly ids: readonly number[] }
   | { readonly kind: "without"; readonly ids: ReadonlySet<number> };
 
 /** Groups rows by their label names and by where each came from (stream, metadata or a parser). */
@@ -271,13 +263,8 @@ function streamSources(labels: Labels): Labels {
 export function createProjection(grouping: Grouping | undefined, names: NameTable): Projection {
   if (grouping === undefined) return { kind: "all" };
   if (grouping.bySource) return { kind: "sources" };
-  if (grouping.visibleNames !== undefined) {
-    const others = {
-      id: names.id(DIGEST_LABEL),
-      digester: new SeriesDigester(names, grouping.names[0]),
-    };
-    return { kind: "by", ids: grouping.visibleNames.map((name) => names.id(name)), others };
-  }
+  if (grouping.visibleNames)
+    return { kind: "by", ids: grouping.visibleNames.map((name) => names.id(name)) };
   const ids = grouping.names.map((name) => names.id(name));
   return grouping.without
     ? { kind: "without", ids: new Set(ids) }

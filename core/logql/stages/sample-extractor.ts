@@ -22,6 +22,7 @@ import type { Row } from "./row.ts";
 import type { KnownSamples } from "./samples.ts";
 import { lineSizes, NO_SAMPLES, ones, type Samples } from "./samples.ts";
 import type { Selection } from "./selection.ts";
+import { createDigester, type Digest, type SeriesDigester } from "./series-digest.ts";
 import {
   type RowRange,
   StageRunner,
@@ -99,6 +100,7 @@ type ValueSource = "one" | "bytes" | UnwrapValue;
 export class Extractor {
   readonly #runner: StageRunner;
   readonly #projection: Projection;
+  readonly #digester: SeriesDigester | undefined;
   readonly #valueSource: ValueSource;
   readonly #isInWindow: InWindow;
   readonly #keepsFailures: boolean;
@@ -117,6 +119,7 @@ export class Extractor {
     if (unwrap !== undefined) this.#valueSource = new UnwrapValue(unwrap, names);
     else this.#valueSource = isBytes ? "bytes" : "one";
     this.#projection = createProjection(options.output ?? sampleGrouping(aggregation), names);
+    this.#digester = createDigester(options.output, names);
     this.#runner = new StageRunner(names, stages, hints, options);
     this.#metadataReader = options.metadataNames && new MetadataReader(options.metadataNames);
     this.#isInWindow = options.isInWindow ?? (() => true);
@@ -130,6 +133,7 @@ export class Extractor {
       const state = new StreamState(this.#runner, stream, this.#projection);
       extractor = new StreamExtractor(this.#runner, state, {
         valueSource: this.#valueSource,
+        digester: this.#digester,
         metadataReader: this.#metadataReader,
         isInWindow: this.#isInWindow,
         keepsFailures: this.#keepsFailures,
@@ -143,6 +147,7 @@ export class Extractor {
 
 interface ExtractorDeps {
   readonly valueSource: ValueSource;
+  readonly digester: SeriesDigester | undefined;
   /** A reader of only the metadata names that the query needs, if those are known. */
   readonly metadataReader: MetadataReader | undefined;
   readonly isInWindow: InWindow;
@@ -157,6 +162,7 @@ interface ExtractorDeps {
 export class StreamExtractor {
   readonly #runner: StageRunner;
   readonly #state: StreamState;
+  readonly #digester: SeriesDigester | undefined;
   readonly #metadataReader: MetadataReader | undefined;
   readonly #valueSource: ValueSource;
   readonly #isInWindow: InWindow;
@@ -166,10 +172,11 @@ export class StreamExtractor {
   constructor(
     runner: StageRunner,
     state: StreamState,
-    { valueSource, metadataReader, isInWindow, keepsFailures, precompute }: ExtractorDeps,
+    { valueSource, digester, metadataReader, isInWindow, keepsFailures, precompute }: ExtractorDeps,
   ) {
     this.#runner = runner;
     this.#state = state;
+    this.#digester = digester;
     this.#metadataReader = metadataReader;
     this.#valueSource = valueSource;
     this.#isInWindow = isInWindow;
@@ -192,7 +199,7 @@ export class StreamExtractor {
     const known = this.#precompute(block, selection.view());
     const only = known?.outcomes.length === 1 ? known.outcomes[0] : undefined;
     // A source that is not a string is an `unwrap`.
-    if (typeof only !== "object" || typeof value !== "string")
+    if (typeof only !== "object" || typeof value !== "string" || only.digest)
       return this.#runPerRow(block, selection, value, known);
     const selected = selection.copy();
     const values = value === "one" ? ones(selected.length) : lineSizes(block, selected);
@@ -208,6 +215,7 @@ export class StreamExtractor {
     const rows = new Uint32Array(selection.count);
     const values = new Float64Array(selection.count);
     const labels: LabelSet[] = [];
+    const digests: Digest[] | undefined = this.#digester && [];
     for (let step = 0; step < selection.count; step++) {
       const index = selection.row(step);
       const outcome = known === undefined ? "" : known.outcomes[known.tuples[step]!];
@@ -215,12 +223,15 @@ export class StreamExtractor {
       rows[labels.length] = index;
       if (typeof outcome === "string") {
         this.#addRow(block, index, labels, values);
+        if (digests !== undefined && digests.length < labels.length)
+          digests.push(this.#digester!.digest(this.#runner.row.labels));
         continue;
       }
       const { source } = outcome;
       if (value === "bytes") values[labels.length] = block.ends[index]! - block.starts[index]!;
       else values[labels.length] = source ? source.numbers![source.codes[step]!]! : outcome.value;
       labels.push(outcome.series);
+      digests?.push(outcome.digest!);
     }
     const count = labels.length;
     return {
@@ -228,6 +239,7 @@ export class StreamExtractor {
       rows: truncateArray(rows, count),
       labels,
       values: truncateArray(values, count),
+      digests,
     };
   }
 

@@ -6,6 +6,7 @@
 import type { Block } from "../../model/block.ts";
 import type { LabelSet } from "./label-set.ts";
 import { concatLabelSets, concatRowIndexes, NO_ROWS } from "./matched-rows.ts";
+import type { Digest } from "./series-digest.ts";
 
 /** The caller must not modify the arrays. */
 export interface Samples {
@@ -15,6 +16,8 @@ export interface Samples {
   /** One label set per sample, or a single set that all samples share. */
   readonly labels: readonly LabelSet[] | LabelSet;
   readonly values: Float64Array;
+  /** If the grouping hides labels, what tells apart the series of samples with one label set. */
+  readonly digests?: readonly Digest[] | undefined;
 }
 
 /**
@@ -29,6 +32,7 @@ export interface KnownSamples {
 export interface KnownSample {
   readonly series: LabelSet;
   readonly value: number;
+  readonly digest?: Digest | undefined;
   /** If set, row i has the value `numbers[codes[i]]` instead. */
   readonly source:
     | { readonly codes: ArrayLike<number>; readonly numbers: Float64Array | undefined }
@@ -62,7 +66,8 @@ export function concatSamples(parts: readonly Samples[]): Samples {
     values.set(part.values, offset);
     offset += part.count;
   }
-  return { count: rows.length, rows, labels: concatLabelSets(nonEmpty), values };
+  const digests = nonEmpty[0]!.digests && nonEmpty.flatMap((part) => part.digests!);
+  return { count: rows.length, rows, labels: concatLabelSets(nonEmpty), values, digests };
 }
 
 export const NO_SAMPLES: Samples = {

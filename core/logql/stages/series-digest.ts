@@ -3,23 +3,32 @@
  * them. In `avg by (a) (avg_over_time(… | json | unwrap b [1m]))` nearly every line is a series, of
  * which the result needs only `a`. The hash is the same in every thread and process.
  */
+import type { Grouping } from "../syntax/ast.ts";
 import { STREAM } from "./added-labels.ts";
 import type { BaseLabels } from "./base-labels.ts";
 import { DETAILS } from "./error-labels.ts";
 import type { LabelBuilder } from "./label-builder.ts";
 import type { NameTable } from "./name-table.ts";
 
-/** The label that stands for all others. */
-export const DIGEST_LABEL = "__series__";
-
 const LOW_FACTOR = 0x85ebca6b | 0;
 const HIGH_FACTOR = 0xc2b2ae35 | 0;
 /** No UTF-16 unit has this value. */
 const SEPARATOR = 0x1_0000;
 
-interface Hash {
+export interface Digest {
   readonly low: number;
   readonly high: number;
+}
+
+/** A row with an error keeps all its labels, so it needs no other. */
+const NO_DIGEST: Digest = { low: 0, high: 0 };
+
+/** Returns undefined unless the grouping hides labels. */
+export function createDigester(
+  output: Grouping | undefined,
+  names: NameTable,
+): SeriesDigester | undefined {
+  return output?.visibleNames && new SeriesDigester(names, output.names[0]);
 }
 
 export class SeriesDigester {
@@ -27,9 +36,9 @@ export class SeriesDigester {
   readonly #unwrappedId: number;
   readonly #detailsId: number;
   #generation: number;
-  #nameHashes: (Hash | undefined)[] = [];
+  #nameHashes: (Digest | undefined)[] = [];
   #base: BaseLabels | undefined;
-  #baseHashes: (Hash & { readonly id: number })[] = [];
+  #baseHashes: (Digest & { readonly id: number })[] = [];
   /** The two halves of the hash of the current label. */
   #low = 0;
   #high = 0;
@@ -43,7 +52,8 @@ export class SeriesDigester {
   }
 
   /** The labels' hashes are added up, so their order does not matter. */
-  digest(labels: LabelBuilder): string {
+  digest(labels: LabelBuilder): Digest {
+    if (labels.error !== "") return NO_DIGEST;
     this.#prepare(labels.base);
     // The details of a dropped error stay in a series, unless it has been grouped for `unwrap`.
     const hasDetails = labels.details !== "" && this.#unwrappedId < 0 && !labels.isUnchanged;
@@ -69,7 +79,7 @@ export class SeriesDigester {
       low = (low + this.#low) | 0;
       high = (high + this.#high) | 0;
     }
-    return (low >>> 0).toString(32).padStart(7, "0") + (high >>> 0).toString(32);
+    return { low, high };
   }
 
   #prepare(base: BaseLabels): void {

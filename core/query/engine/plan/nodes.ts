@@ -248,6 +248,7 @@ function hideOtherLabels(
   if (
     grouping !== undefined ||
     op === "absent_over_time" ||
+    op === "rate_counter" ||
     last === undefined ||
     last.kind === "keep"
   )

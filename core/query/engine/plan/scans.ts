@@ -23,6 +23,8 @@ export interface Leaf {
   /** Nanoseconds. The window of a step at t is (t − offset − range, t − offset]. */
   readonly range: bigint;
   readonly offset: bigint;
+  /** Set if samples with equal labels belong to several series, which their digests tell apart. */
+  readonly hasHiddenSeries?: boolean;
   /** For a single step: its window is cut into panes at the multiples of this, in Unix time. */
   readonly paneLength?: bigint;
   /**
@@ -133,7 +135,13 @@ export class LeafSet {
 function describeLeaf(aggregation: RangeAggregation, output?: Grouping) {
   const { op, parameter } = aggregation;
   const { log, unwrap, range, offset } = aggregation.range;
-  const leaf = { op, ...(parameter === undefined ? {} : { parameter }), range, offset };
+  const leaf = {
+    op,
+    ...(parameter === undefined ? {} : { parameter }),
+    range,
+    offset,
+    ...(output?.visibleNames && { hasHiddenSeries: true }),
+  };
   // `absent_over_time` only asks whether any sample exists, so its samples need no labels.
   const grouping = op === "absent_over_time" ? ONE_GROUP : aggregation.grouping;
   return { leaf, key: treeKey({ log, unwrap, grouping, output, bytes: countsBytes(op) }) };

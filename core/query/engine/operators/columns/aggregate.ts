@@ -17,7 +17,7 @@ import { FAST_PATHS } from "../../../../model/fast-paths.ts";
 import { msToNs, NS_PER_MS, nsToMs } from "../../../../model/time.ts";
 import { type Codes, readCode } from "../../../../ports/chunk-index.ts";
 import type { MetricConsumer } from "../../plan/physical.ts";
-import type { Accumulator } from "../range/accumulator.ts";
+import type { SampleSink } from "../range/accumulator.ts";
 import { type LeafRun, NO_ORIGIN } from "../range/leaf.ts";
 import type { BatchResult, Sample } from "./column-pipeline.ts";
 import { type CountedBatch, countValues } from "./top-values.ts";
@@ -85,7 +85,7 @@ class LeafWriter {
   /** The edges in Unix milliseconds, rounded up. */
   readonly edgesMs: Float64Array;
   readonly #slotBySeries = new Map<LabelSet, number>();
-  readonly #accumulators: Accumulator[] = [];
+  readonly #accumulators: SampleSink[] = [];
   /** The number of slots for which the table has room. */
   readonly #maxTableSlots: number;
   /** The count or extreme so far, at `slot * edges.length + pane`. A cell without samples is 0. */
@@ -150,7 +150,7 @@ class LeafWriter {
       if (lengths !== undefined) value = lengths[row]!;
       else if (!isCount) value = readValue(outcomes[tuple] as Sample, row);
       if (slot >= this.#maxTableSlots || value === 0 || Number.isNaN(value)) {
-        this.#accumulators[slot]!.add(pane, value, NO_ORIGIN);
+        this.#accumulators[slot]!.add(pane, value, NO_ORIGIN, (outcomes[tuple] as Sample).digest);
         continue;
       }
       const cell = slot * edges.length + pane;

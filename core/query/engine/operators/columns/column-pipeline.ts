@@ -24,6 +24,11 @@ import { splitTail } from "../../../../logql/stages/pipeline.ts";
 import type { LokiStage } from "../../../../logql/stages/reorder.ts";
 import type { RowStage } from "../../../../logql/stages/row.ts";
 import { sampleHints, sampleStages } from "../../../../logql/stages/sample-extractor.ts";
+import {
+  createDigester,
+  type Digest,
+  type SeriesDigester,
+} from "../../../../logql/stages/series-digest.ts";
 import { StageRunner, StreamState } from "../../../../logql/stages/stage-runner.ts";
 import { PLACEHOLDER_VALUE, StreamClasses } from "../../../../logql/stages/stream-classes.ts";
 import { TRAITS } from "../../../../logql/stages/traits.ts";
@@ -118,6 +123,7 @@ export interface LoadedColumns extends FieldPlan {
 export interface Sample {
   readonly series: LabelSet;
   readonly value: number;
+  readonly digest: Digest | undefined;
   /** If set, each row's sample value comes from this column's `numbers` instead of `value`. */
   readonly source: ClassifiedColumn | undefined;
   /** If set, the value of the series' only label differs by row, and comes from this column. */
@@ -138,7 +144,7 @@ export interface BatchResult {
 
 /** This constant and the next three are reasons why a row needs its text. */
 export const REASON_RETURNS_LINES = "the query returns lines";
-const REASON_NOT_INDEXED = "a value is not indexed";
+export const REASON_NOT_INDEXED = "a value is not indexed";
 const REASON_IRREGULAR = "a line has an irregular format";
 export const REASON_REGEXP = "regexp reads the line";
 
@@ -193,6 +199,7 @@ export class ColumnPipeline implements FieldReader {
   #textReason: string | undefined;
   /** Whether labels are left out only because a `keep` removes them, and not the grouping. */
   readonly #lacksKeptLabels: boolean;
+  readonly #digester: SeriesDigester | undefined;
   readonly #unwrap: UnwrapValue | undefined;
   /** The unwrapped or ranked label, whose values are later read from its column; otherwise -1. */
   readonly #trackedId: number;
@@ -258,6 +265,7 @@ export class ColumnPipeline implements FieldReader {
       required === "all" ? consumer.usage.inspected : required,
     );
     this.#lacksKeptLabels = required !== "all" && metric?.output?.without !== false;
+    this.#digester = createDigester(metric?.output, names);
     this.#unwrap = unwrap && new UnwrapValue(unwrap, names);
     const trackedName = unwrap?.name ?? metric?.ranking?.label;
     this.#trackedId = trackedName === undefined ? -1 : names.id(trackedName);
@@ -549,7 +557,13 @@ export class ColumnPipeline implements FieldReader {
       return "a line with an error keeps all its labels";
     const source = this.#trackedColumn?.numbers ? this.#trackedColumn : undefined;
     const labelColumn = this.#unwrap ? undefined : this.#findLabelColumn(labels);
-    return { series: stream.sets.resolve(labels), value, source, labelColumn };
+    return {
+      series: stream.sets.resolve(labels),
+      value,
+      digest: this.#digester?.digest(labels),
+      source,
+      labelColumn,
+    };
   }
 
   /** Returns the column of the ranked label, unless the label is empty or a stage has changed it. */

@@ -2,7 +2,7 @@
 import { Pacer } from "../../../../lib/concurrency/pacer.ts";
 import { runStepsPaced } from "../../../../lib/concurrency/steps.ts";
 import { FAST_PATHS } from "../../../../model/fast-paths.ts";
-import type { Column, Shapes } from "../../../../ports/chunk-index.ts";
+import { type Column, readCode, type Shapes, UNKNOWN } from "../../../../ports/chunk-index.ts";
 import { hasName } from "../../plan/label-usage.ts";
 import { findSampleFilters } from "../../plan/row-filters.ts";
 import type { ScanContext } from "../../runtime/context.ts";
@@ -13,6 +13,7 @@ import {
   ColumnPipeline,
   type CompileLineStage,
   type LoadedColumns,
+  REASON_NOT_INDEXED,
   REASON_REGEXP,
   type ShapeCodes,
 } from "./column-pipeline.ts";
@@ -118,7 +119,13 @@ export class IndexPipeline {
       loadMetadata(this.#pipeline, batch, this.#context),
       this.#loadFields(batch),
     ]);
-    return metadata && parsed ? { metadata, ...parsed } : "the query needs too many columns";
+    if (!metadata || !parsed) return "the query needs too many columns";
+    // If every label counts, one unique ID sends the rows to the text scan, after a run of the stages each.
+    const isFutile =
+      this.#consumer.kind === "metric" &&
+      this.#consumer.output?.visibleNames !== undefined &&
+      [...parsed.fields.values()].some((column) => isMostlyUnknown(column, batch.rows));
+    return isFutile ? REASON_NOT_INDEXED : { metadata, ...parsed };
   }
 
   async #loadFields(batch: ColumnBatch) {
@@ -135,6 +142,14 @@ export class IndexPipeline {
     const found = await Promise.all(numbers.map((column) => group.field(column, context, rows)));
     return { ...plan, fields: new Map(numbers.map((column, index) => [column, found[index]!])) };
   }
+}
+
+function isMostlyUnknown(column: Column, rows: Uint32Array): boolean {
+  if (!column.codes.includes(UNKNOWN)) return false;
+  let count = 0;
+  for (let index = 0; index < rows.length; index++)
+    if (readCode(column, rows[index]!) === UNKNOWN) count++;
+  return 2 * count > rows.length;
 }
 
 /** Returns the metadata columns that the pipeline may read, or undefined if they are too many. */

@@ -99,7 +99,7 @@ export function refineTuples(
   rows: Uint32Array,
   { codes, firstRow, classes, size }: Dimension,
 ): number {
-  if (size === 1) return count;
+  if (size === 1 || count === rows.length) return count;
   if (count * size <= CELLS_PER_ROW * rows.length) {
     // Each cell holds a new tuple's ID plus 1, so that 0 can mean a combination not yet seen.
     const table = new Int32Array(count * size);

@@ -5,6 +5,7 @@
 
 import { growArray } from "../../../../lib/bytes/copy.ts";
 import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
+import type { Digest } from "../../../../logql/stages/series-digest.ts";
 import type { Points } from "../vector/series.ts";
 import type { Origin } from "./fold.ts";
 import type { Panes } from "./panes.ts";
@@ -16,7 +17,7 @@ import type { Panes } from "./panes.ts";
  */
 export interface Accumulator {
   /** Adds a sample to a pane. Samples usually, but not always, arrive in time order. */
-  add(pane: number, value: number, origin: Origin): void;
+  add(pane: number, value: number, origin: Origin, digest?: Digest): void;
   /**
    * Computes the value of each step whose window has samples, and appends it to `points` in step
    * order. Slow implementations return a promise and yield to the event loop.
@@ -27,6 +28,8 @@ export interface Accumulator {
   /** Merges the serialized state of another accumulator for the same series. */
   mergeState(states: States, range: StateRange): void;
 }
+
+export type SampleSink = Omit<Accumulator, "evaluateWindows">;
 
 /** Charges bytes to the memory budget. Throws if the budget is exceeded. */
 export type ReserveMemory = (bytes: number) => void;

@@ -18,9 +18,10 @@ import type { Leaf } from "../../plan/scans.ts";
 import type { Steps } from "../../plan/steps.ts";
 import { sortCooperatively } from "../cooperative-sort.ts";
 import { inBatches, labelsBytes, Points, type Series } from "../vector/series.ts";
-import type { Accumulator, ReserveMemory } from "./accumulator.ts";
+import type { Accumulator, ReserveMemory, SampleSink } from "./accumulator.ts";
 import { FOLDS, getStreamHash, sumFold } from "./fold.ts";
 import { FoldAccumulator } from "./fold-column.ts";
+import { HiddenSeries } from "./hidden-series.ts";
 import { type PackedSeries, packSeries, unpackSeries } from "./packed-series.ts";
 import { Panes } from "./panes.ts";
 import { QuantileAccumulator } from "./quantile.ts";
@@ -37,7 +38,7 @@ const MERGE_BATCH_SERIES = 256;
 interface SeriesState {
   readonly key: string;
   readonly labels: Labels;
-  readonly accumulator: Accumulator;
+  readonly accumulator: SampleSink;
 }
 
 /** The state of one range aggregation while a query runs. */
@@ -51,7 +52,7 @@ export class LeafRun {
    * how its series map to those of the query's result.
    */
   readonly #countSeries: ReturnType<typeof createSeriesCounter> | undefined;
-  readonly #newAccumulator: () => Accumulator;
+  readonly #newAccumulator: () => SampleSink;
   /**
    * Each window's result is divided by this: the range in seconds for `rate` and `bytes_rate`,
    * otherwise 1.
@@ -84,6 +85,11 @@ export class LeafRun {
     const { op, parameter = 0 } = leaf;
     const seconds = Number(leaf.range) / 1e9;
     this.#divisor = op === "rate" || op === "bytes_rate" ? seconds : 1;
+    if (leaf.hasHiddenSeries && op !== "rate_counter") {
+      const method = op === "quantile_over_time" ? parameter : FOLDS[op];
+      this.#newAccumulator = () => new HiddenSeries(method, reserve);
+      return;
+    }
     if (op === "max_over_time") this.extremeSign = 1;
     if (op === "min_over_time") this.extremeSign = -1;
     if (op === "quantile_over_time")
@@ -103,7 +109,11 @@ export class LeafRun {
   }
 
   /** Adds a block's samples, whose rows must ascend. Samples outside all windows are skipped. */
-  addSamples(stream: StreamId, block: Block, { count, rows, labels, values }: Samples): void {
+  addSamples(
+    stream: StreamId,
+    block: Block,
+    { count, rows, labels, values, digests }: Samples,
+  ): void {
     const timeWords = toLanes(block.times);
     const panes = this.panes;
     // Sums ignore the origin, so they need no stream hash.
@@ -118,7 +128,7 @@ export class LeafRun {
       }
       if (panes.isInWindow[pane] !== 1) continue;
       const labelSet = labels instanceof LabelSet ? labels : labels[index]!;
-      this.#getStateBySet(labelSet).accumulator.add(pane, values[index]!, origin);
+      this.#getStateBySet(labelSet).accumulator.add(pane, values[index]!, origin, digests?.[index]);
     }
   }
 
@@ -152,10 +162,22 @@ export class LeafRun {
     const points = new Points();
     const finishSeries = ({ labels, key }: SeriesState) =>
       divideValues(points.take(labels, key), this.#divisor);
+    if (all[0]?.accumulator instanceof HiddenSeries) {
+      for (const state of all) {
+        for await (const _ of (state.accumulator as HiddenSeries).evaluate(
+          this.panes,
+          points,
+          pacer,
+        ))
+          yield [finishSeries(state)];
+        await pacer.step();
+      }
+      return;
+    }
     // `evaluateWindows` returns a promise only if it is asynchronous. Otherwise the series is
     // finished at once.
     const buildSeries = (state: SeriesState) =>
-      state.accumulator
+      (state.accumulator as Accumulator)
         .evaluateWindows(this.panes, points, pacer)
         ?.then(() => finishSeries(state)) ?? finishSeries(state);
     yield* inBatches(all, buildSeries, pacer);
@@ -165,7 +187,7 @@ export class LeafRun {
    * Returns a series' accumulator, creating the series if needed. Call it only for a sample that
    * lies inside a window.
    */
-  accumulator(labelSet: Pick<LabelSet, "key" | "labels">): Accumulator {
+  accumulator(labelSet: Pick<LabelSet, "key" | "labels">): SampleSink {
     return this.#getOrCreateState(labelSet.key, labelSet.labels).accumulator;
   }
 

@@ -8,7 +8,7 @@
  */
 import { quote } from "../../../../lib/go/quote.ts";
 import type { Label, Labels } from "../../../../model/labels.ts";
-import type { Accumulator, States } from "./accumulator.ts";
+import type { SampleSink, States } from "./accumulator.ts";
 import { StateWriter } from "./accumulator.ts";
 
 export interface PackedSeries {
@@ -35,7 +35,7 @@ const FIELDS_PER_LABEL = 3;
 
 /** Packs the series of a map whose keys are their printed labels. */
 export function packSeries(
-  seriesByKey: ReadonlyMap<string, { labels: Labels; accumulator: Accumulator }>,
+  seriesByKey: ReadonlyMap<string, { labels: Labels; accumulator: SampleSink }>,
 ): PackedSeries {
   const texts: string[] = [];
   const names = new Map<string, number>();

@@ -94,7 +94,12 @@ export async function* aggregate(
     const output = grouping?.without ? createLabels(labels) : labels;
     // Fast path: a group with a single series is its own result. This is common after a grouping
     // was pushed down.
-    if (existing === undefined && output.length === series.labels.length && !reducer.finish) {
+    if (
+      existing === undefined &&
+      output.length === series.labels.length &&
+      !reducer.finish &&
+      isAscending(series.steps)
+    ) {
       context.budget.reserve(seriesBytes(series));
       groups.set(key, series);
       return;
@@ -109,6 +114,12 @@ export async function* aggregate(
   const points = new Points();
   const result = (group: Series | Group) => (group instanceof Group ? group.result(points) : group);
   yield* inBatches(groups.values(), result, context.pacer);
+}
+
+function isAscending(steps: Uint32Array): boolean {
+  for (let index = 1; index < steps.length; index++)
+    if (steps[index]! <= steps[index - 1]!) return false;
+  return true;
 }
 
 const PAGE_STEPS = 64;

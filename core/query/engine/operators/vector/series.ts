@@ -17,7 +17,10 @@ export interface Series {
    * labels.
    */
   readonly key: string;
-  /** Indexes of steps, strictly ascending. */
+  /**
+   * Indexes of steps, strictly ascending. The exception is a leaf with hidden series, which only an
+   * aggregation reads: it puts the points of many into one.
+   */
   readonly steps: Uint32Array;
   readonly values: Float64Array;
 }
