@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../sim/random.ts";
-import { listStart, packRowLists, seekList, ZoneIndex } from "./row-lists.ts";
+import { listStart, packRowLists, seekList, toCodes, ZoneIndex } from "./row-lists.ts";
 import { hasRow } from "./row-set.ts";
 import { times } from "./testing/random-text.ts";
 
@@ -31,5 +31,26 @@ test("searching and seeking agree with plain arrays, also among many empty lists
       );
       assert.equal(seekList(lists, knownRow, listStart(lists, knownRow), row), starts[row]);
     }
+  }
+});
+
+test("a search of long lists is right with and without the kernel", () => {
+  const random = new Random(1);
+  const rows = 60_000;
+  const rowEnds = Int32Array.from({ length: rows }, (_, row) => 10 * (row + 1));
+  // The kernel takes only 16-bit items.
+  for (const distinct of [200, 65_536, 70_000]) {
+    const items = toCodes(new Int32Array(10 * rows).map(() => random.int(0, distinct)));
+    const wanted = new Set([distinct - 1, ...times(20, () => random.int(0, distinct))]);
+    const found = new ZoneIndex(packRowLists(items, rowEnds), distinct).rowsWithAnyItem([
+      ...wanted,
+    ]);
+    const expected = new Uint8Array(rows);
+    for (let position = 0; position < items.length; position++)
+      if (wanted.has(items[position]!)) expected[Math.floor(position / 10)] = 1;
+    assert.deepEqual(
+      expected.map((_, row) => Number(hasRow(found, row))),
+      expected,
+    );
   }
 });

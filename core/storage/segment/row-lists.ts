@@ -6,6 +6,7 @@
  */
 
 import { lowerBound } from "../../lib/bytes/lower-bound.ts";
+import { createCodeFinder, MAX_FINDER_CODES } from "../../lib/bytes/scan-kernel.ts";
 import type { Codes, RowSet } from "../../ports/chunk-index.ts";
 import { usedBits } from "./byte-planes.ts";
 import { newBitmap } from "./row-set.ts";
@@ -93,25 +94,24 @@ export class ZoneIndex {
     for (let zone = 0; zone < ZONES; zone++) this.#addZone(zone);
   }
 
-  rowsWithAnyItem(wantedItems: Iterable<number>): RowSet {
-    const { items } = this.#lists;
-    const zoneSize = this.#zoneSize;
-    const isWanted = new Uint8Array(this.#zonesByItem.length);
-    let zones = 0;
-    for (const item of wantedItems) {
-      isWanted[item] = 1;
-      zones |= this.#zonesByItem[item]!;
-    }
+  rowsWithAnyItem(wantedItems: readonly number[]): RowSet {
+    const { items, counts } = this.#lists;
+    const distinctItems = this.#zonesByItem.length;
+    const zones = wantedItems.reduce((mask, item) => mask | this.#zonesByItem[item]!, 0);
     if (zones === 0) return "none";
-    return collectRows(this.#lists, (from) => {
-      for (let zone = Math.floor(from / zoneSize); zone < ZONES; zone++) {
-        if ((zones & (1 << zone)) === 0) continue;
-        const start = Math.max(from, zone * zoneSize);
-        const position = findWanted(items, isWanted, start, this.#getZoneEnd(zone));
-        if (position >= 0) return position;
+    const find =
+      (distinctItems <= 1 << 16 ? createCodeFinder(wantedItems) : undefined) ??
+      createPortableFinder(wantedItems, distinctItems);
+    const bitmap = newBitmap(counts.length);
+    for (let zone = 0; zone < ZONES; zone++) {
+      if ((zones & (1 << zone)) === 0) continue;
+      const end = this.#getZoneEnd(zone);
+      for (let start = zone * this.#zoneSize; start < end; start += MAX_FINDER_CODES) {
+        const positions = find(items.subarray(start, Math.min(end, start + MAX_FINDER_CODES)));
+        if (positions.length > 0) markRows(this.#lists, start, positions, bitmap);
       }
-      return -1;
-    });
+    }
+    return bitmap;
   }
 
   #addZone(zone: number): void {
@@ -127,10 +127,32 @@ export class ZoneIndex {
   }
 }
 
-function findWanted(items: Codes, isWanted: Uint8Array, from: number, end: number): number {
-  for (let position = from; position < end; position++)
-    if (isWanted[items[position]!] === 1) return position;
-  return -1;
+function createPortableFinder(wantedItems: readonly number[], distinctItems: number) {
+  const isWanted = new Uint8Array(distinctItems);
+  for (const item of wantedItems) isWanted[item] = 1;
+  const positions = new Uint16Array(MAX_FINDER_CODES);
+  return (items: Codes) => {
+    let found = 0;
+    for (let position = 0; position < items.length; position++)
+      if (isWanted[items[position]!] === 1) positions[found++] = position;
+    return positions.subarray(0, found);
+  };
+}
+
+/** Sets the bits of the rows that have the items at these ascending distances from `start`. */
+function markRows(
+  { counts, offsets }: RowLists,
+  start: number,
+  positions: Uint16Array,
+  bitmap: Int32Array,
+): void {
+  const firstOffset = lowerBound(offsets, start + positions[0]! + 1, 0, offsets.length) - 1;
+  let row = firstOffset * ROWS_PER_OFFSET - 1;
+  let rowEnd = offsets[firstOffset]! - start;
+  for (let index = 0; index < positions.length; index++) {
+    while (rowEnd <= positions[index]!) rowEnd += counts[++row]!;
+    bitmap[row >> 5]! |= 1 << row;
+  }
 }
 
 /** `findNext` returns the position of the next matching item, or -1. */

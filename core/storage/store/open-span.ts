@@ -189,7 +189,8 @@ function createInMemoryHandle(
       ? withSymbols(block.content, decodeSharedSymbols(symbols))
       : block.content;
     if (!("compressed" in content)) return content;
-    if (selection !== undefined) return decodeSelectedRows(block, content, selection, codecs);
+    if (selection !== undefined && selection.length < rows)
+      return decodeSelectedRows(block, content, selection, codecs);
     const { compressed, ...rest } = content;
     return decodeBlock(
       compressed,
