@@ -176,7 +176,10 @@ export interface JsonField<Key = string> {
   /** Unescaped keys, outermost first. */
   readonly path: readonly Key[];
   readonly type: "scalar" | "null" | "object" | "array";
-  /** The column to pass to `RowGroup.field`, or -1 if the field is not a scalar. */
+  /**
+   * The column to pass to `RowGroup.field`, or -1. A scalar has one. So has an array since release
+   * 0.6.0, whose values are its bytes as they stand in the line.
+   */
   readonly column: number;
 }
 

@@ -9,7 +9,7 @@
 import { startKernel } from "./wasm-kernel.ts";
 
 /** The types of a member. A scalar is a number or a boolean. In logfmt, null is an empty value. */
-const MEMBER = { string: 0, scalar: 1, null: 2, object: 3, array: 4 } as const;
+export const MEMBER = { string: 0, scalar: 1, null: 2, object: 3, array: 4 } as const;
 
 /** What to do with a key (its action) is a sum of these, and of an ID shifted by ID_SHIFT. */
 export const ACTION = {

@@ -57,7 +57,6 @@ async function load(createLine: (row: number) => string, labels = createLabels({
     return {
       result,
       readLines: stats.scan.decompressedLines,
-      textReasons: Object.keys(stats.scan.textReasons ?? {}),
     };
   };
 }
@@ -100,12 +99,35 @@ test("keys in any order, unused arrays and templates with $1 need no text", asyn
     assert.equal((await check(query)).readLines, 0, query);
 });
 
-test("paths to and into arrays are extracted without the stages", async () => {
+test("paths to and into arrays need no text", async () => {
   const check = await loadAccessLog();
-  const { textReasons } = await check(
-    countBy("agent, cookie", '| json agent="headers.Agent[0]", cookie="headers.Cookie"'),
-  );
-  assert.deepEqual(textReasons, []);
+  const paths = '| json a="headers.Agent[0]", b="headers.Cookie", c="headers.Accept[1]"';
+  assert.equal((await check(countBy("a, b, c", paths))).readLines, 0);
+});
+
+test("any path has the same value from the index's arrays", async () => {
+  const arrays = [
+    "[]",
+    "[1,null]",
+    '["é\\n",[2]]',
+    '["\\q"]',
+    '[{"b":1},{"b":x}]',
+    '[{"b":""}]',
+    "[1 2]",
+    "[{]",
+    "[x,1]",
+    "1",
+    `["${"y".repeat(2000)}"]`,
+  ];
+  const check = await load((row) => `{"a":${arrays[row % arrays.length]},"z":${row % 2}}`);
+  for (const path of ["a", "a[0]", "a[1]", "a[1][0]", "a[0].b", "a[1].b", "a.b"])
+    for (const [by, filter] of [
+      ["v, z", ""],
+      ["z", '| v!=""'],
+      ["z", ""],
+      ["app_extracted", ""],
+    ])
+      await check(countBy(by!, `| json v="${path}", app="${path}", z ${filter} | __error__=""`));
 });
 
 test("an aggregation tells its inner series apart without their labels", async () => {

@@ -263,7 +263,7 @@ export class ValueCopier {
     this.#sourceView = toDataView(source.text);
     this.#target = target;
     this.#idByCode = new Int32Array(source.offsets.length).fill(NOT_INTERNED);
-    this.#idByCode[UNKNOWN] = NO_VALUE;
+    this.#idByCode.fill(NO_VALUE, 0, FIRST_VALUE);
   }
 
   add(targetRow: number, sourceCode: number): void {

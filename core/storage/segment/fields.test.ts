@@ -126,7 +126,7 @@ test("a JSON shape records how the line starts and lists its members in order", 
   // Column -1 means that the member has no value column.
   assert.deepEqual(
     shapes[codes[0]!]!.fields.map(({ path, type, column }) => `${path} ${type} ${column}`),
-    ["a object -1", "a,b null -1", "c array -1", "e scalar 0"],
+    ["a object -1", "a,b null -1", "c array 0", "e scalar 1"],
   );
 });
 

@@ -13,13 +13,14 @@ import {
   IRREGULAR,
   IS_IRREGULAR,
   type KeySelector,
+  MEMBER,
   MEMBER_WORDS,
   TYPE_MASK,
 } from "../../lib/bytes/field-scanner.ts";
 import { JSON_OUTCOMES } from "../../logql/stages/json-scan.ts";
 import { unescapeText } from "../../logql/stages/json-unescape.ts";
 import type { JsonShape } from "../../ports/chunk-index.ts";
-import { JSON_ESCAPES, UNESCAPED } from "./column-builder.ts";
+import { JSON_ESCAPES, UNESCAPED, VERBATIM } from "./column-builder.ts";
 import { LIST_ITEMS, LIST_TAG, type LineKernel } from "./line-kernel.ts";
 import type { RowCopier } from "./row-lists.ts";
 import {
@@ -99,7 +100,8 @@ export class JsonShapes implements KeySelector {
       const flaggedEnd = words[member + 2]!;
       // A string with an invalid escape parses as empty, and the column must know its empty values.
       const end = flaggedEnd & IS_IRREGULAR ? start : flaggedEnd & ADDRESS_MASK;
-      const form = flaggedEnd & HAS_ESCAPES ? JSON_ESCAPES : UNESCAPED;
+      const plainForm = type === MEMBER.array ? VERBATIM : UNESCAPED;
+      const form = flaggedEnd & HAS_ESCAPES ? JSON_ESCAPES : plainForm;
       if (!shapes.addField(path.fields[type]!, start, end, form)) return false;
     }
     return true;
@@ -108,7 +110,8 @@ export class JsonShapes implements KeySelector {
   #internField({ keys, fields }: Path, type: (typeof TYPES)[number]): number {
     const index = TYPES.indexOf(type);
     if (fields[index]! < 0) {
-      const column = type === "scalar" ? this.#columns.create(keys.join("_")) : -1;
+      const column =
+        type === "scalar" || type === "array" ? this.#columns.create(keys.join("_")) : -1;
       fields[index] = this.shapes.defineField({ path: keys, type, column });
     }
     return fields[index]!;

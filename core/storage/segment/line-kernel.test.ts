@@ -8,6 +8,7 @@ import { rounds } from "../../../fixtures/rounds.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { blockOf } from "../../logql/stages/testing/blocks.ts";
 import type { Block } from "../../model/block.ts";
+import { FIRST_VALUE, UNKNOWN } from "../../ports/chunk-index.ts";
 import { Random } from "../../sim/random.ts";
 import { identityOrder, pickRows } from "../chunk/sort.ts";
 import { joinPlanes } from "./byte-planes.ts";
@@ -148,4 +149,20 @@ test("a stream that makes up sets of keys leaves shapes for regular lines", () =
   const { codes } = parser.logfmt.shapes.pack();
   assert.equal(codes[2999], 0);
   assert.ok(!codes.includes(0, 3003));
+});
+
+test("an array that is copied from a segment of release 0.5.0 has an unknown value", async () => {
+  const block = blockOf(toEntries(['{"a":[1]}']));
+  const [first, second] = [new LineParser(), new LineParser()];
+  first.parseRows(block, 0, 1);
+  const parsed = await first.pack(100, () => {});
+  const json = {
+    ...parsed.json,
+    fields: [{ ...parsed.json.fields[0]!, column: -1 }],
+    dictionaries: [undefined],
+    values: { ...parsed.json.values, items: Uint8Array.of(0) },
+  };
+  second.copyRows({ ...parsed, json }, 0, 1);
+  second.parseRows(block, 0, 1);
+  assert.deepEqual([...second.json.shapes.pack().values.items], [UNKNOWN, FIRST_VALUE]);
 });

@@ -12,6 +12,7 @@ import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import type { Codes, Shapes } from "../../ports/chunk-index.ts";
 import { joinPlanes, splitPlanes } from "./byte-planes.ts";
+import { unknownColumn } from "./column.ts";
 import { ColumnBuilder, ValueCopier, type ValueDictionary } from "./column-builder.ts";
 import { IntList } from "./int-list.ts";
 import {
@@ -168,11 +169,12 @@ export class ShapesBuilder<Shape extends AnyShape> {
     internField: (field: Shape["fields"][number]) => number,
   ): RowCopier {
     const valueCopiers = new Map<number, ValueCopier>();
+    // Up to release 0.5.0, an array had no column.
     const getValueCopier = (sourceField: number, column: ColumnBuilder) =>
       getOrInsert(
         valueCopiers,
         sourceField,
-        () => new ValueCopier(source.dictionaries[sourceField]!, column),
+        () => new ValueCopier(source.dictionaries[sourceField] ?? unknownColumn(0), column),
       );
     const unordered = new Set(source.unorderedCodes);
     const ownFields: (number | undefined)[] = source.fields.map(() => undefined);

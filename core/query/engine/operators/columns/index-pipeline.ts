@@ -1,11 +1,15 @@
 /** Loads the columns of an index row group that a pipeline needs, and runs it on them. */
+import { getExtractKernel } from "../../../../lib/bytes/extract-kernel.ts";
 import { Pacer } from "../../../../lib/concurrency/pacer.ts";
 import { runStepsPaced } from "../../../../lib/concurrency/steps.ts";
+import type { PathStep } from "../../../../logql/stages/path-parser.ts";
 import { FAST_PATHS } from "../../../../model/fast-paths.ts";
+import { getOrInsert } from "../../../../model/maps.ts";
 import { type Column, readCode, type Shapes, UNKNOWN } from "../../../../ports/chunk-index.ts";
 import { hasName } from "../../plan/label-usage.ts";
 import { findSampleFilters } from "../../plan/row-filters.ts";
 import type { ScanContext } from "../../runtime/context.ts";
+import { readArrayPath } from "./array-paths.ts";
 import {
   type BatchResult,
   type ColumnBatch,
@@ -20,6 +24,9 @@ import {
 import { createColumnParser, NOT_EMPTY, type ShapePlan } from "./parsers.ts";
 import { ColumnRegexp } from "./regexp.ts";
 
+/** From this number on, a column is a path within the arrays of one of the index. */
+const FIRST_ARRAY_PATH = 1 << 20;
+
 interface IndexParser {
   readonly kind: "json" | "logfmt";
   readonly planShapes: (shapes: Shapes<unknown>) => ShapeCodes;
@@ -33,6 +40,8 @@ export class IndexPipeline {
   readonly #parsers: IndexParser[] = [];
   /** Drops rows where the samples need more labels than the columns can give. */
   #filters: IndexPipeline | undefined;
+  readonly #arrayPaths: { column: number; steps: readonly PathStep[] }[] = [];
+  readonly #arrayPathNumbers = new Map<string, number>();
   #regexpCount = 0;
 
   /** Throws BadRequest for an invalid stage. */
@@ -91,12 +100,13 @@ export class IndexPipeline {
       return new ColumnRegexp(stage.pattern, context.names, { usage, unwrap });
     }
     if (stage.kind !== "json" && stage.kind !== "logfmt") return undefined;
-    const parser = createColumnParser(stage, context);
+    const parser = createColumnParser(stage, { ...context, getArrayPath: this.#getArrayPath });
     const planShapes = ({ codes, shapes, columnsWithEmptyValues }: Shapes<unknown>) => {
       // A column can stay unread if it has no empty values and the query only tests for the
       // label's presence.
       const canSkip = ({ id, column }: ShapePlan["fields"][number]) =>
         column >= 0 &&
+        column < FIRST_ARRAY_PATH &&
         columnsWithEmptyValues?.includes(column) === false &&
         !hasName(usage.inspected, context.names.text(id));
       const plan = (code: number) => {
@@ -112,6 +122,19 @@ export class IndexPipeline {
     this.#parsers.push({ kind: stage.kind, planShapes });
     return parser;
   };
+
+  readonly #getArrayPath = (column: number, steps: readonly PathStep[]) => {
+    if (getExtractKernel() === null) return undefined;
+    const add = () => FIRST_ARRAY_PATH + this.#arrayPaths.push({ column, steps }) - 1;
+    return getOrInsert(this.#arrayPathNumbers, JSON.stringify([column, steps]), add);
+  };
+
+  async #loadArrayPath(number: number, { group, rows }: ColumnBatch): Promise<Column> {
+    const { column, steps } = this.#arrayPaths[number - FIRST_ARRAY_PATH]!;
+    const arrays = await group.field(column, this.#context, rows);
+    await this.#pacer.step();
+    return readArrayPath(arrays, steps, rows, this.#context.search);
+  }
 
   async #loadColumns(batch: ColumnBatch): Promise<LoadedColumns | string> {
     if (!FAST_PATHS.columns.take()) return "columns are switched off";
@@ -139,7 +162,13 @@ export class IndexPipeline {
     const plan = this.#pipeline.planFields(shapes, batch);
     if (plan === undefined) return undefined;
     const numbers = [...plan.labelsByColumn.keys()];
-    const found = await Promise.all(numbers.map((column) => group.field(column, context, rows)));
+    const found = await Promise.all(
+      numbers.map((column) =>
+        column < FIRST_ARRAY_PATH
+          ? group.field(column, context, rows)
+          : this.#loadArrayPath(column, batch),
+      ),
+    );
     return { ...plan, fields: new Map(numbers.map((column, index) => [column, found[index]!])) };
   }
 }

@@ -74,7 +74,7 @@ type PackedShape = CaptureShape & Pick<JsonShape, "start" | "error">;
 
 /** Gives a parser access to the fields of the row being evaluated. */
 export interface FieldReader {
-  /** ABSENT if the row lacks a field of its plan, which only extracted columns allow. */
+  /** ABSENT if the row lacks a field of its plan, as in extracted columns and within arrays. */
   readCode(column: number): number;
   /** Undefined if the value is UNKNOWN, which becomes the reason why the row needs its text. */
   readField(column: number): string | undefined;
@@ -98,6 +98,8 @@ export interface ParserContext {
   readonly hints: ParserHints;
   readonly names: NameTable;
   readonly required: NameSet;
+  /** Returns the column of a path within the arrays of another column, if there can be one. */
+  readonly getArrayPath?: (column: number, steps: readonly PathStep[]) => number | undefined;
 }
 
 export function createColumnParser(stage: ParserStage, context: ParserContext): ColumnParser {
@@ -300,7 +302,11 @@ function createJsonPathParser(
     for (const { name, steps } of paths) {
       // An unused path matters only if it fails, and shapes vouch for all but the inside of arrays.
       if (!hasName(required, name) && !entersArray(steps)) continue;
-      const column = findPath(shape, steps);
+      const column = findPath(
+        shape,
+        steps,
+        hasName(required, name) ? context.getArrayPath : undefined,
+      );
       if (column === undefined) return undefined;
       if (hasName(required, name)) fields.push({ id: names.id(name), column });
     }
@@ -315,13 +321,18 @@ export function entersArray(steps: readonly PathStep[]): boolean {
 
 /**
  * Returns the column of a JSON path, or MISSING_PATH or EMPTY_VALUE. Returns undefined if the text
- * is needed, because the path enters an array or ends at an array or object.
+ * is needed, because the path ends at an object or meets an array that has no column.
  */
-function findPath({ fields }: JsonShape<PathStep>, steps: readonly PathStep[]): number | undefined {
+function findPath(
+  { fields }: JsonShape<PathStep>,
+  steps: readonly PathStep[],
+  getArrayPath: ParserContext["getArrayPath"],
+): number | undefined {
   for (const { path, type, column } of fields) {
     // Consider only fields whose path is a prefix of the requested path, or equal to it.
     if (path[0] !== steps[0] || !path.every((key, depth) => key === steps[depth])) continue;
-    if (type === "array") return undefined;
+    if (type === "array")
+      return column < 0 ? undefined : getArrayPath?.(column, steps.slice(path.length));
     if (path.length < steps.length) continue;
     if (type === "object") return undefined;
     return type === "null" ? EMPTY_VALUE : column;

@@ -54,6 +54,8 @@ export interface ParseStep extends ParserOptions {
   readonly columns: readonly string[];
   /** The one of these fields whose value the next `replace` step makes the line. */
   readonly nextLine?: string;
+  /** Set if the lines are distinct already, so that no value is expected to repeat. */
+  readonly keepsLongValues?: boolean;
 }
 
 /** Later steps skip the rows that fail the filter. */
@@ -208,7 +210,7 @@ class ParseRunner {
       if (!isWanted && found.omitted?.has(name) !== false) continue;
       const window = kernel.internColumn(column);
       if (window.values.length === 2 * FIRST_VALUE && !window.codes.includes(UNKNOWN)) continue;
-      const isTooLong = hasLongUniqueValues(window);
+      const isTooLong = !this.#step.keepsLongValues && hasLongUniqueValues(window);
       if (isWanted && isTooLong) isDecided = false;
       const hasRoom = columns.fields.has(name) || columns.fields.size < MAX_OTHER_COLUMNS;
       if (isWanted || (hasRoom && !isTooLong && !exceedsPerRow(window, MAX_OTHER_VALUES_PER_ROW)))
