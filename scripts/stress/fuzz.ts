@@ -15,12 +15,9 @@ import {
   generateDamagedExport,
   runExportFuzzCase,
 } from "../../core/analysis/logfile/records/testing/generated-exports.ts";
-import {
-  generateDamagedLines,
-  runScannerFuzzCase,
-} from "../../core/query/engine/operators/text/testing/scanner-fuzz.ts";
 import { runFuzzCase } from "../../core/query/engine/testing/fuzz.ts";
 import { generateFuzzText } from "../../core/query/engine/testing/fuzz-text.ts";
+import { generateDamagedLines, runScannerFuzzCase } from "./scanner-fuzz.ts";
 
 const TARGETS = {
   logql: { generate: generateFuzzText, run: runFuzzCase },

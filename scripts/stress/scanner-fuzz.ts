@@ -1,10 +1,14 @@
 /** The fuzzer's target for the JSON and logfmt scanners: damaged lines, compared with the stages. */
 import assert from "node:assert/strict";
-import { configureFastPaths } from "../../../../../model/fast-paths.ts";
-import { compareFields } from "../../../../../storage/segment/testing/compare.ts";
-import { indexChunks, toEntries } from "../../../../../storage/segment/testing/segments.ts";
-import { createBlock, extractBothWays, listLines } from "./both-ways.ts";
-import { WrappedLogs } from "./wrapped-logs.ts";
+import { configureFastPaths } from "../../core/model/fast-paths.ts";
+import {
+  createBlock,
+  extractBothWays,
+  listLines,
+} from "../../core/query/engine/operators/text/testing/both-ways.ts";
+import { WrappedLogs } from "../../core/query/engine/operators/text/testing/wrapped-logs.ts";
+import { compareFields } from "../../core/storage/segment/testing/compare.ts";
+import { indexChunks, toEntries } from "../../core/storage/segment/testing/segments.ts";
 
 const INSERTIONS = [...'{}[]",:= \t\\~^', "", "", '{"a":', "a=1 ", "\\u00", "null", '"a":1,'];
 
