@@ -12,4 +12,14 @@ export interface PushStream {
    * lines that are retained.
    */
   readonly rows: Block;
+  readonly memo?: LabelMemo | undefined;
+}
+
+/** What the distributor has found out about a label set, kept for its next pushes. */
+export interface LabelMemo {
+  /** The limits under which the labels were last valid. A reload creates new ones. */
+  validUnder: object | undefined;
+  /** The value of the first level label, and the names among which it was searched. */
+  level: string | undefined;
+  levelFields: readonly string[] | undefined;
 }

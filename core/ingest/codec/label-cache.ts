@@ -6,6 +6,7 @@ import { printLabels } from "../../lib/labels/labels.ts";
 import { parseLabels } from "../../lib/labels/parse-labels.ts";
 import type { ParsedLabels } from "../../model/labels.ts";
 import { EVICTED_FRACTION } from "../../model/maps.ts";
+import type { LabelMemo } from "../../model/push.ts";
 import { withServiceName } from "./service-name.ts";
 
 /** The capacity: about 60,000 Kubernetes label sets. */
@@ -16,10 +17,16 @@ const ENTRY_OVERHEAD_BYTES = 450;
 /** A longer text is not cached, since it would evict thousands of others. */
 const MAX_CACHED_TEXT_LENGTH = 64 * 1024;
 
+interface ResolvedLabels {
+  readonly names: readonly string[];
+  readonly parsed: ParsedLabels;
+  readonly memo: LabelMemo;
+}
+
 interface Entry {
   readonly parsed: ParsedLabels;
   /** The result of the last discovery of a service name, and the label names that it tried. */
-  discovery: { readonly names: readonly string[]; readonly parsed: ParsedLabels } | undefined;
+  discovery: ResolvedLabels | undefined;
   /** Whether the entry was used since the last call of `evictUnused`. */
   wasUsed: boolean;
 }
@@ -52,33 +59,38 @@ export class LabelCache {
 
   /** Returns the parsed labels. Throws BadRequest if the text is not a valid label set. */
   get(text: string): ParsedLabels {
+    return this.#getEntry(text).parsed;
+  }
+
+  #getEntry(text: string): Entry {
     const cached = this.#entries.get(text);
     if (cached !== undefined) {
       cached.wasUsed = true;
-      return cached.parsed;
+      return cached;
     }
     const labels = internLabels(parseLabels(text));
     const canonical = printLabels(labels);
     // Most clients send the canonical form. Reuse their string then, to avoid storing two equal
     // copies.
     const parsed = { labels, text: canonical === text ? text : canonical };
-    if (text.length <= MAX_CACHED_TEXT_LENGTH) this.#insert(text, parsed);
-    return parsed;
+    const entry = { parsed, discovery: undefined, wasUsed: true };
+    if (text.length <= MAX_CACHED_TEXT_LENGTH) this.#insert(text, entry);
+    return entry;
   }
 
-  /** Like `get`, followed by `withServiceName`. */
-  getWithServiceName(text: string, names: readonly string[]): ParsedLabels {
-    const parsed = this.get(text);
-    if (names.length === 0) return parsed;
-    const entry = this.#entries.get(text);
-    if (entry === undefined) return withServiceName(parsed, names);
-    if (entry.discovery?.names !== names)
-      entry.discovery = { names, parsed: withServiceName(parsed, names) };
-    return entry.discovery.parsed;
+  /** Like `get`, followed by `withServiceName`. The memo lasts as long as the result is cached. */
+  resolve(text: string, names: readonly string[]): ResolvedLabels {
+    const entry = this.#getEntry(text);
+    if (entry.discovery?.names !== names) {
+      const parsed = withServiceName(entry.parsed, names);
+      const memo = { validUnder: undefined, level: undefined, levelFields: undefined };
+      entry.discovery = { names, parsed, memo };
+    }
+    return entry.discovery;
   }
 
-  #insert(text: string, parsed: ParsedLabels): void {
-    this.#entries.set(text, { parsed, discovery: undefined, wasUsed: true });
+  #insert(text: string, entry: Entry): void {
+    this.#entries.set(text, entry);
     this.#bytes += estimateEntryBytes(text);
     if (this.#bytes > this.#maxBytes) {
       for (const oldest of this.#entries.keys()) {

@@ -45,7 +45,13 @@ export function* addMetadata(
     if (endsStep(row)) yield;
   }
   if (pairs.count === 0) return block;
-  return { ...block, metadata: { symbols, pairStarts, pairs: pairs.viewFrom(0) } };
+  return withMetadata(block, { symbols, pairStarts, pairs: pairs.viewFrom(0) });
+}
+
+/** It runs for each stream of a push, where a spread that adds a member would be slow. */
+function withMetadata(block: Block, metadata: MetadataColumn): Block {
+  const { rows, times, text, starts, ends, scattered } = block;
+  return scattered ? { ...block, metadata } : { rows, times, text, starts, ends, metadata };
 }
 
 const NO_METADATA: MetadataColumn = {
@@ -143,5 +149,5 @@ export function* addOnePairPerRow(
     pairStarts[row + 1] = row + 1;
     if (endsStep(row)) yield;
   }
-  return { ...block, metadata: { symbols, pairStarts, pairs } };
+  return withMetadata(block, { symbols, pairStarts, pairs });
 }

@@ -17,6 +17,7 @@ import type { Block } from "../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { Labels } from "../../model/labels.ts";
 import { DETECTED_LEVEL, LEVEL_FIELDS, LEVEL_NAMES, LEVEL_WORDS } from "../../model/levels.ts";
+import type { LabelMemo } from "../../model/push.ts";
 import { addMetadata, addOnePairPerRow } from "./add-metadata.ts";
 
 /** The metadata name of OpenTelemetry's numeric severity. */
@@ -36,12 +37,17 @@ interface LevelSettings extends LevelFieldSettings {
 }
 
 /** Returns the block with `detected_level` metadata added to every row. */
-export function withLevels(block: Block, labels: Labels, settings: LevelSettings): Steps<Block> {
+export function withLevels(
+  block: Block,
+  labels: Labels,
+  settings: LevelSettings,
+  memo?: LabelMemo,
+): Steps<Block> {
   const fields = settings.logLevelFields;
   const detectInLine = settings.discoverLogFormats
     ? createFormatDetector(block, settings)
     : (row: number) => detectRowLevel(block, row, settings);
-  const streamLevel = firstNonEmpty(fields, (name) => labelValue(labels, name));
+  const streamLevel = findStreamLevel(labels, fields, memo);
   // Fast path: most senders give no metadata.
   if (block.metadata === undefined) {
     const level = streamLevel === undefined ? undefined : normalizeLevel(streamLevel);
@@ -56,6 +62,13 @@ export function withLevels(block: Block, labels: Labels, settings: LevelSettings
       detectInLine(row);
     return [[DETECTED_LEVEL, normalizeLevel(level)]];
   });
+}
+
+function findStreamLevel(labels: Labels, fields: readonly string[], memo?: LabelMemo) {
+  if (memo?.levelFields === fields) return memo.level;
+  const level = firstNonEmpty(fields, (name) => labelValue(labels, name));
+  if (memo !== undefined) Object.assign(memo, { level, levelFields: fields });
+  return level;
 }
 
 /** Returns a function that detects a row's level as in a log file. Configured fields come first. */

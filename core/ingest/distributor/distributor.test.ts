@@ -13,6 +13,7 @@ import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { NOOP_METER } from "../../ports/meter.ts";
 import { SimClock } from "../../sim/clock.ts";
+import { Random } from "../../sim/random.ts";
 import { SlowClock } from "../../sim/slow-clock.ts";
 import { Distributor } from "./distributor.ts";
 
@@ -26,6 +27,7 @@ function setup({
   returnsRows = false,
   ingesterResponse = Promise.resolve(),
   clock = new SimClock(),
+  forTenant = () => DEFAULT_LIMITS,
 }) {
   const forwarded: PushStream[] = [];
   const pusher = {
@@ -41,7 +43,7 @@ function setup({
     codecs: portableCodecs,
     meter: NOOP_METER,
     logger: NOOP_LOGGER,
-    limits: { forTenant: () => DEFAULT_LIMITS },
+    limits: { forTenant },
     maxDecompressedBytes: 4 << 20,
   });
   /** Pushes lines that repeat one letter. */
@@ -60,7 +62,7 @@ function setup({
     forwarded
       .map(({ rows: { text, starts } }) => fromUtf8(text, starts[0]!, starts[0]! + 1))
       .join("");
-  return { push, forwardedLetters, distributor };
+  return { push, forwarded, forwardedLetters, distributor };
 }
 
 test("a push's buffer is reused after the response only if the pusher has released the rows", async () => {
@@ -102,4 +104,22 @@ test("large pushes are forwarded in order without awaiting responses, and small 
   assert.equal(forwardedLetters(), "cab");
   respond();
   await Promise.all(all);
+});
+
+test("a known stream is validated and gets its level under the limits of each push", async () => {
+  const random = new Random(1);
+  const withLevels = { ...DEFAULT_LIMITS, allowStructuredMetadata: true, discoverLogLevels: true };
+  const cases = [
+    { limits: withLevels, level: "unknown" },
+    { limits: { ...withLevels, logLevelFields: ["pod"] }, level: "0" },
+    { limits: { ...withLevels, maxLabelNameLength: 2 }, level: undefined },
+  ];
+  let current = cases[0]!;
+  const { push, forwarded } = setup({ forTenant: () => current.limits });
+  for (let round = 0; round < 40; round++) {
+    current = random.pick(cases);
+    const pushing = push("a", { size: 1 });
+    await (current.level === undefined ? assert.rejects(pushing, /name too long/) : pushing);
+    assert.equal(forwarded.pop()?.rows.metadata?.symbols[1], current.level);
+  }
 });

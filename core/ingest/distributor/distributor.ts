@@ -219,8 +219,8 @@ export class Distributor {
   *#decodeLoki(steps: Steps<RawStream[]>, limits: Limits): Steps<PushStream[]> {
     const streams: PushStream[] = [];
     for (const { labelText, rows } of yield* steps) {
-      const parsed = sharedLabelCache.getWithServiceName(labelText, limits.discoverServiceName);
-      streams.push({ labels: parsed.labels, labelText: parsed.text, rows });
+      const { parsed, memo } = sharedLabelCache.resolve(labelText, limits.discoverServiceName);
+      streams.push({ labels: parsed.labels, labelText: parsed.text, rows, memo });
       yield;
     }
     return streams;
@@ -339,8 +339,8 @@ function* addDiscoveredMetadata(
     let { rows } = stream;
     if (discoverFields.length > 0)
       rows = yield* addDiscoveredFields(rows, stream.labels, discoverFields);
-    if (discoverLogLevels) rows = yield* withLevels(rows, stream.labels, limits);
-    result.push(rows === stream.rows ? stream : { ...stream, rows });
+    if (discoverLogLevels) rows = yield* withLevels(rows, stream.labels, limits, stream.memo);
+    result.push({ labels: stream.labels, labelText: stream.labelText, rows });
     yield;
   }
   return result;

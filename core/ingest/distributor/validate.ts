@@ -93,19 +93,23 @@ class Validation {
   }
 
   /** Returns the valid rows, or undefined if there are none. */
-  validateStream({ labels, labelText, rows: block }: PushStream): Block | undefined {
+  validateStream({ labels, labelText, rows: block, memo }: PushStream): Block | undefined {
     const { limits } = this.#entryValidator;
     if (limits.maxLineSizeTruncate && limits.maxLineSize > 0) this.#truncate(block, limits);
-    const rejection = validateLabels(labels, labelText, {
-      limits,
-      tenant: this.#tenant,
-      policies: this.#policies,
-      nowMs: this.#nowMs,
-    });
+    const rejection =
+      memo?.validUnder === limits
+        ? undefined
+        : validateLabels(labels, labelText, {
+            limits,
+            tenant: this.#tenant,
+            policies: this.#policies,
+            nowMs: this.#nowMs,
+          });
     if (rejection !== undefined) {
       this.#discard(rejection, block.rows, lineBytes(block));
       return undefined;
     }
+    if (memo !== undefined) memo.validUnder = limits;
     const kept = this.#filterEntries(labelText, block);
     if (kept !== undefined && limits.incrementDuplicateTimestamp)
       incrementDuplicateTimestamps(kept);
