@@ -3,7 +3,6 @@
  * together with their label index.
  */
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
-import { internLabels } from "../../lib/labels/intern.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Tenant } from "../../model/tenant.ts";
@@ -17,7 +16,7 @@ export class Instance {
   readonly tenant: Tenant;
   readonly index = new LabelIndex<Stream>();
   readonly #byLabelText = new Map<string, Stream>();
-  readonly #byFingerprint = new Map<bigint, Stream>();
+  readonly #fingerprints = new Set<bigint>();
   /** Replacement fingerprints of colliding streams, kept for the life of the process. */
   readonly #remappedFingerprints = new Map<string, bigint>();
   /**
@@ -43,13 +42,9 @@ export class Instance {
     return this.#byLabelText.get(labelText);
   }
 
-  byFingerprint(streamFingerprint: bigint): Stream | undefined {
-    return this.#byFingerprint.get(streamFingerprint);
-  }
-
   create(labels: Labels, labelText: string): Stream {
     const stream = new Stream({
-      labels: internLabels(labels),
+      labels: this.index.intern(labels),
       labelText,
       fingerprint: this.#allocateFingerprint(labels, labelText),
     });
@@ -66,9 +61,9 @@ export class Instance {
     const labelText = printLabels(labels);
     const existing = this.#byLabelText.get(labelText);
     if (existing !== undefined) return existing;
-    if (this.#byFingerprint.has(ref)) return this.create(labels, labelText);
+    if (this.#fingerprints.has(ref)) return this.create(labels, labelText);
     if (ref <= MAX_RESERVED_FINGERPRINT) this.#remappedFingerprints.set(labelText, ref);
-    const stream = new Stream({ labels: internLabels(labels), labelText, fingerprint: ref });
+    const stream = new Stream({ labels: this.index.intern(labels), labelText, fingerprint: ref });
     this.#add(stream);
     return stream;
   }
@@ -76,7 +71,7 @@ export class Instance {
   remove(stream: Stream): void {
     this.raiseCounter(stream.entryCount);
     this.#byLabelText.delete(stream.labelText);
-    this.#byFingerprint.delete(stream.fingerprint);
+    this.#fingerprints.delete(stream.fingerprint);
     this.index.delete(stream);
   }
 
@@ -87,7 +82,7 @@ export class Instance {
 
   #add(stream: Stream): void {
     this.#byLabelText.set(stream.labelText, stream);
-    this.#byFingerprint.set(stream.fingerprint, stream);
+    this.#fingerprints.add(stream.fingerprint);
     this.index.add(stream);
   }
 
@@ -95,7 +90,7 @@ export class Instance {
     const mapped = this.#remappedFingerprints.get(labelText);
     if (mapped !== undefined) return mapped;
     const hash = fingerprint(labels);
-    if (hash > MAX_RESERVED_FINGERPRINT && !this.#byFingerprint.has(hash)) return hash;
+    if (hash > MAX_RESERVED_FINGERPRINT && !this.#fingerprints.has(hash)) return hash;
     const used = new Set(this.#remappedFingerprints.values());
     let next = 1n;
     while (used.has(next)) next++;

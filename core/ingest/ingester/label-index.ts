@@ -10,17 +10,53 @@ import type { Matcher } from "../../model/matcher.ts";
 import { sortByBytes } from "../../storage/tsdb/strings.ts";
 
 /**
- * Postings in insertion order. A single item uses an array, since a Set would dominate its memory.
+ * The items of one label value, in insertion order. A Set would take eight times the memory, so a
+ * deleted item stays in the list until that is read, or until half of it is deleted.
  */
-type Postings<T> = readonly [T] | Set<T>;
+class Postings<T> implements Iterable<T> {
+  size: number;
+  #items: T[];
+  readonly #all: ReadonlySet<T>;
+
+  constructor(items: T[], all: ReadonlySet<T>) {
+    this.size = items.length;
+    this.#items = items;
+    this.#all = all;
+  }
+
+  /** An item that has the value, and may be deleted. */
+  get sample(): T {
+    return this.#items[0]!;
+  }
+
+  add(item: T): void {
+    this.#items.push(item);
+    this.size++;
+  }
+
+  noteDeleted(): void {
+    if (2 * --this.size <= this.#items.length) this.#compact();
+  }
+
+  [Symbol.iterator](): Iterator<T> {
+    if (this.size < this.#items.length) this.#compact();
+    return this.#items.values();
+  }
+
+  #compact(): void {
+    this.#items = this.#items.filter((item) => this.#all.has(item));
+  }
+}
+
+type Candidates<T> = Iterable<T> & { readonly size: number };
 
 /** With this many candidates per label value, testing the values is cheaper than testing the items. */
 const MIN_CANDIDATES_PER_VALUE = 4;
 
 export class LabelIndex<T extends { readonly labels: Labels }> {
   readonly #all = new Set<T>();
-  /** Postings by label name, then value. */
-  readonly #byName = new Map<string, Map<string, Postings<T>>>();
+  /** Postings by label name, then value. A single item stands for itself. */
+  readonly #byName = new Map<string, Map<string, T | Postings<T>>>();
   /** Caches each name's sorted values until it gains or loses one. */
   readonly #sorted = new Map<string, readonly (readonly [string, Iterable<T>])[]>();
 
@@ -32,34 +68,38 @@ export class LabelIndex<T extends { readonly labels: Labels }> {
     return this.#all;
   }
 
+  /** Returns equal labels that share their pairs with the items that are in the index. */
+  intern(labels: Labels): Labels {
+    return labels.map((label) => {
+      const entry = this.#byName.get(label[0])?.get(label[1]);
+      const item = entry instanceof Postings ? entry.sample : entry;
+      return item?.labels.find((other) => other[0] === label[0] && other[1] === label[1]) ?? label;
+    });
+  }
+
+  /** An item may be added only once, even if it is deleted in between. */
   add(item: T): void {
     this.#all.add(item);
     for (const [name, value] of item.labels) {
       let values = this.#byName.get(name);
       if (values === undefined) this.#byName.set(name, (values = new Map()));
-      const items = values.get(value);
-      if (items === undefined) {
-        values.set(value, [item]);
-        this.#sorted.delete(name);
-      } else if (items instanceof Set) {
-        items.add(item);
-      } else {
-        values.set(value, new Set([items[0], item]));
-        // The sorted cache still points to the replaced array.
-        this.#sorted.delete(name);
+      const entry = values.get(value);
+      if (entry instanceof Postings) {
+        entry.add(item);
+        continue;
       }
+      values.set(value, entry === undefined ? item : new Postings([entry, item], this.#all));
+      this.#sorted.delete(name);
     }
   }
 
   delete(item: T): void {
-    this.#all.delete(item);
+    if (!this.#all.delete(item)) return;
     for (const [name, value] of item.labels) {
       const values = this.#byName.get(name);
-      const items = values?.get(value);
-      if (items === undefined) continue;
-      const wasLastItem =
-        items instanceof Set ? items.delete(item) && items.size === 0 : items[0] === item;
-      if (!wasLastItem) continue;
+      const entry = values?.get(value);
+      if (entry instanceof Postings) entry.noteDeleted();
+      if (entry instanceof Postings ? entry.size > 0 : entry !== item) continue;
       values!.delete(value);
       this.#sorted.delete(name);
       if (values!.size === 0) this.#byName.delete(name);
@@ -73,13 +113,13 @@ export class LabelIndex<T extends { readonly labels: Labels }> {
    */
   select(matchers: readonly Matcher[]): Iterable<T> {
     const { items, rest } = this.#findCandidates(matchers.map(compileMatcher));
-    const tested = rest.filter((matcher) => !this.#matchesEveryItem(matcher, countPostings(items)));
+    const tested = rest.filter((matcher) => !this.#matchesEveryItem(matcher, items.size));
     return tested.length === 0 ? items : this.#filter(items, tested);
   }
 
   /** Returns the values of a label with their postings. */
-  postings(name: string): Iterable<[value: string, items: Iterable<T>]> {
-    return this.#byName.get(name) ?? [];
+  *postings(name: string): Iterable<[value: string, items: Iterable<T>]> {
+    for (const [value, entry] of this.#byName.get(name) ?? []) yield [value, listItems(entry)];
   }
 
   /** Like `postings`, in byte order of the values. */
@@ -88,7 +128,9 @@ export class LabelIndex<T extends { readonly labels: Labels }> {
     if (values === undefined) return [];
     let sorted = this.#sorted.get(name);
     if (sorted === undefined) {
-      sorted = sortByBytes([...values.keys()]).map((value) => [value, values.get(value)!] as const);
+      sorted = sortByBytes([...values.keys()]).map(
+        (value) => [value, listItems(values.get(value)!)] as const,
+      );
       this.#sorted.set(name, sorted);
     }
     return sorted;
@@ -98,8 +140,8 @@ export class LabelIndex<T extends { readonly labels: Labels }> {
     return [...this.#byName.keys()].sort(compareText);
   }
 
-  *#filter(items: Postings<T>, rest: readonly CompiledMatcher[]): Generator<T> {
-    const tests = rest.map((matcher) => this.#precomputeMatcher(matcher, countPostings(items)));
+  *#filter(items: Candidates<T>, rest: readonly CompiledMatcher[]): Generator<T> {
+    const tests = rest.map((matcher) => this.#precomputeMatcher(matcher, items.size));
     for (const item of items) {
       if (tests.every(({ name, test }) => test(labelValue(item.labels, name)))) yield item;
     }
@@ -115,24 +157,25 @@ export class LabelIndex<T extends { readonly labels: Labels }> {
     let itemsWithLabel = 0;
     for (const [value, items] of values) {
       if (!test(value)) return false;
-      itemsWithLabel += countPostings(items);
+      itemsWithLabel += items instanceof Postings ? items.size : 1;
     }
     return matchesEmpty || itemsWithLabel === this.#all.size;
   }
 
   /** Returns the smallest superset of the result, and the matchers still to test. */
   #findCandidates(matchers: readonly CompiledMatcher[]): {
-    items: Postings<T>;
+    items: Candidates<T>;
     rest: readonly CompiledMatcher[];
   } {
-    let items: Postings<T> = this.#all;
+    let items: Candidates<T> = this.#all;
     let best: CompiledMatcher | undefined;
     for (const matcher of matchers) {
       // An empty value matches items without the label, which have no postings.
       if (matcher.op !== "=" || matcher.value === "") continue;
-      const postings = this.#byName.get(matcher.name)?.get(matcher.value);
-      if (postings === undefined) return { items: new Set(), rest: [] };
-      if (best === undefined || countPostings(postings) < countPostings(items)) {
+      const entry = this.#byName.get(matcher.name)?.get(matcher.value);
+      if (entry === undefined) return { items: new Set(), rest: [] };
+      const postings = entry instanceof Postings ? entry : new Set([entry]);
+      if (best === undefined || postings.size < items.size) {
         items = postings;
         best = matcher;
       }
@@ -156,6 +199,6 @@ export class LabelIndex<T extends { readonly labels: Labels }> {
   }
 }
 
-function countPostings(items: Postings<unknown>): number {
-  return items instanceof Set ? items.size : 1;
+function listItems<T>(entry: T | Postings<T>): Iterable<T> {
+  return entry instanceof Postings ? entry : [entry];
 }
