@@ -85,6 +85,9 @@ export function watchBufferPool(signal: AbortSignal): void {
 const NEAR_RATIO = 3 / 4;
 /** The growth since the last collection, as a fraction of the limit, that triggers the next one. */
 const NEAR_GROWTH_RATIO = 1 / 32;
+/** If that is more, it may grow by this share of the memory that is free beyond a reserve. */
+const SPARE_GROWTH_RATIO = 1 / 2;
+const MIN_FREE_BYTES = 96 << 20;
 /**
  * The polling interval while memory use is below half of the limit. Fast polling would account for
  * a fifth of an idle process's CPU use.
@@ -109,7 +112,11 @@ export function watchLimit(signal: AbortSignal, limit: number, onCollected = () 
     const rss = process.memoryUsage.rss();
     baseline = Math.min(baseline, rss);
     if (rss < limit / 2) return SLOW_POLL_MS;
-    if (rss < Math.max(NEAR_RATIO * limit, baseline + NEAR_GROWTH_RATIO * limit)) return POLL_MS;
+    const spareBytes = SPARE_GROWTH_RATIO * (limit - baseline - MIN_FREE_BYTES);
+    if (
+      rss < Math.max(NEAR_RATIO * limit, baseline + Math.max(NEAR_GROWTH_RATIO * limit, spareBytes))
+    )
+      return POLL_MS;
     releasePooledBuffers();
     const tookMs = collectBlocking();
     Bun.sleepSync(ALLOCATOR_PAUSE_MS);

@@ -47,8 +47,12 @@ const MIN_POOL_FRACTION = 1 / 4;
  */
 const GC_THRESHOLD_BYTES = 32 << 20;
 const GC_THRESHOLD_FRACTION = 1 / 6;
-/** Above this fraction of the process limit, garbage is collected immediately. */
+/**
+ * Above the first fraction of the process limit, garbage is collected immediately if the query held
+ * the second. That blocks a large process for up to a second, too long for each restarted panel.
+ */
 const FULL_FRACTION = 3 / 4;
+const BLOCKING_GC_FRACTION = 1 / 16;
 /** The reason that is given when a query has waited in vain. Frontends recognize it. */
 export const MEMORY_WAIT_EXPIRED = "no memory became free within querier.memory_wait";
 const RETRY = Symbol("retry");
@@ -223,7 +227,7 @@ export class QueryMemory {
     const usedBytes = process.used();
     const isFull = usedBytes > FULL_FRACTION * process.limit;
     if (wasExhausted || isFull || peakBytes >= GC_THRESHOLD_FRACTION * usedBytes)
-      process.collect(isFull);
+      process.collect(isFull && peakBytes >= BLOCKING_GC_FRACTION * process.limit);
   }
 
   /** Whether a query would get about as much memory now as at any other time. */
