@@ -16,12 +16,15 @@ import {
   syncNewFolders,
   wrapDiskErrors,
 } from "./files.ts";
+import { InlineReader, isOnLocalDisk } from "./inline-reader.ts";
 
 const SYNCED_APPEND_FLAGS =
   constants.O_WRONLY | constants.O_CREAT | constants.O_APPEND | constants.O_DSYNC;
 
 export class LocalWalDisk implements WalDisk {
   readonly #root: string;
+  readonly #inlineReader = new InlineReader();
+  #isLocal: boolean | undefined;
 
   constructor(root: string) {
     this.#root = root;
@@ -41,7 +44,9 @@ export class LocalWalDisk implements WalDisk {
 
   async read(path: string, offset: number, size: number): Promise<Uint8Array> {
     const fullPath = this.#path(path);
-    return wrapDiskErrors(fullPath, readRange(fullPath, offset, size));
+    this.#isLocal ??= await isOnLocalDisk(this.#root);
+    const bytes = this.#isLocal ? this.#inlineReader.tryRead(fullPath, offset, size) : undefined;
+    return bytes ?? (await wrapDiskErrors(fullPath, readRange(fullPath, offset, size)));
   }
 
   async space(): Promise<{ total: number; free: number }> {

@@ -188,7 +188,7 @@ export interface MemorySpan extends BaseSpan {
   /** Set if in-memory segments describe some of the rows. `open` and `data` still return all. */
   readonly indexed?: MemoryIndex | undefined;
   /**
-   * Set if the span has only indexed runs, clipped to the milliseconds of the selected range. A
+   * Set if the span has only indexed runs, all of which overlap the selected range. A
    * stream has one such span in each listing. It is no snapshot: reading its text throws ReaderLost
    * if the chunk has changed.
    */
@@ -211,8 +211,15 @@ export interface MemoryIndex {
   /**
    * Returns a span of the selected rows and, if `hasTail`, the tail. It must not be empty.
    * `selection[i]` lists rows of `runs[i]` in ascending order, counted from the start of that run.
+   * Without the `bounds` of those rows, the span has those of their runs.
    */
-  select(selection: readonly (ArrayLike<number> | undefined)[]): MemorySpan;
+  select(selection: readonly (ArrayLike<number> | undefined)[], bounds?: MsBounds): MemorySpan;
+}
+
+/** The first and last timestamp of some rows, both rounded up to milliseconds. */
+export interface MsBounds {
+  firstMs: number;
+  lastMs: number;
 }
 
 /** Lines from the memory of an ingester in another process. */
@@ -336,7 +343,7 @@ export interface InMemoryBlock {
   readonly content: Block | CompressedRows;
   /** If set, only these rows of the compressed `content` are read. They ascend. */
   readonly selection?: readonly number[];
-  /** Replaces the symbols of `content` in a block from another thread. */
+  /** Replaces the symbols of `content` in a block from another thread or from the disk. */
   readonly symbols?: SharedSymbols;
 }
 
@@ -381,7 +388,9 @@ export interface BlockHandle {
   /** Decodes the block, which may have rows outside the requested range. Throws Corrupt on damage. */
   read(mayNeedMetadata?: SymbolsTest): Block | Promise<Block>;
   /** Returns the block's data without decoding it. Only in-memory blocks have this method. */
-  readonly content?: () => Block | CompressedRows | Promise<CompressedRows>;
+  readonly content?: () => Block | CompressedRows;
+  /** Replaces `content` for an ingester's block that may be on its disk. */
+  readonly load?: () => Promise<InMemoryBlock>;
 }
 
 export interface StreamVolume {

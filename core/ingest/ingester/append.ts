@@ -7,7 +7,7 @@
  * chunk would put that chunk into the index of every day in between.
  */
 
-import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
+import { toLanes, toMsCeil } from "../../lib/bytes/timestamp-lanes.ts";
 import { TokenBucket } from "../../lib/concurrency/token-bucket.ts";
 import { type Block, lineBytes } from "../../model/block.ts";
 import { DAY_MS } from "../../model/schema.ts";
@@ -20,7 +20,7 @@ import {
 } from "../../storage/chunk/deduplicate.ts";
 import { hashRows } from "../../storage/segment/digests.ts";
 import { passCut } from "./chunk-cuts.ts";
-import { ChunkDigests, toMsCeil } from "./chunk-digests.ts";
+import { ChunkDigests } from "./chunk-digests.ts";
 import type { ChunkFactory } from "./chunk-factory.ts";
 import {
   formatStreamRateExceeded,
@@ -314,6 +314,7 @@ function addChunk(
   const chunk: MemChunk = {
     builder: newChunk(time),
     lastUpdatedMs: nowMs,
+    bufferedSinceMs: undefined,
     closed: false,
     flushedMs: undefined,
     indexed: false,

@@ -92,13 +92,13 @@ async function seriesRecord(
 ): Promise<CheckpointSeries> {
   const { fingerprint, labels, lastTime, lastLine, entryCount, highestTime } = stream;
   const unindexed = stream.chunks.filter(({ indexed, builder }) => !indexed && builder.rows > 0);
-  const chunks = await Promise.all(unindexed.map((chunk) => chunkRecord(chunk, clock)));
+  const chunks = await Promise.all(unindexed.map((chunk) => chunkRecords(chunk, clock)));
   return {
     kind: "checkpoint",
     tenant,
     fingerprint,
     labels,
-    chunks,
+    chunks: chunks.flat(),
     lastLine,
     to: lastTime ?? 0n,
     entryCount: BigInt(entryCount),
@@ -106,20 +106,19 @@ async function seriesRecord(
   };
 }
 
-async function chunkRecord(
+async function chunkRecords(
   { builder, lastUpdatedMs, closed, lateDay }: MemChunk,
   clock: Clock,
-): Promise<CheckpointChunk> {
-  const { minTime: from, maxTime: to } = builder.bounds();
-  const inMemory = builder.isSpilled ? await builder.load() : builder;
-  return {
-    from,
-    to,
-    lastUpdated: msToNs(Math.round(clock.nowMs() - (clock.ticksMs() - lastUpdatedMs))),
+): Promise<CheckpointChunk[]> {
+  const saved = await builder.toCheckpoint();
+  const lastUpdated = msToNs(Math.round(clock.nowMs() - (clock.ticksMs() - lastUpdatedMs)));
+  return saved.map((rows, index) => ({
+    ...rows,
+    lastUpdated,
     // The format cannot mark a chunk as holding late lines. Saving it as closed keeps current lines
     // out of it after a replay.
-    closed: closed || lateDay !== undefined,
+    closed: closed || lateDay !== undefined || index < saved.length - 1,
     synced: false,
-    ...inMemory.toCheckpoint(),
-  };
+    continues: index > 0,
+  }));
 }

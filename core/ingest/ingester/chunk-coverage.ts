@@ -12,15 +12,17 @@
  * [4, 5, 6, 8, 9], which is indexed again later.
  */
 
+import { CompactTimeRange } from "../../lib/bytes/compact-time-range.ts";
 import { lowerBound } from "../../lib/bytes/lower-bound.ts";
-import { type StreamId, sumRows } from "../../model/block.ts";
+import type { StreamId } from "../../model/block.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { msToNs, nsToMsCeil } from "../../model/time.ts";
 import type { IndexedRows } from "../../ports/chunk-index.ts";
 import type { MemoryGroup } from "../../storage/segment/memory-group.ts";
+import type { LocalFile } from "./spill-files.ts";
 
 /** An estimate of the memory that a run takes, with the references to it. */
-const RUN_BYTES = 230;
+const RUN_BYTES = 120;
 /** The first and the longest time for which a chunk is not indexed after an out-of-order entry. */
 const MIN_BACKOFF_MS = 500;
 const MAX_BACKOFF_MS = 10 * 60_000;
@@ -30,43 +32,44 @@ interface NamedStream extends StreamId {
   readonly labelText: string;
 }
 
-/** A run that has been built, but not yet added to its chunk. */
-interface BuiltRun extends IndexedRows {
-  readonly group: MemoryGroup;
-  readonly segment: LiveSegment;
-}
+/** What a released chunk refers to, so that its segments do not keep an ended stream in memory. */
+const NO_STREAM: NamedStream = { labels: [], labelText: "", fingerprint: 0n };
+
+/** The place of a run in its segment. */
+export type RunBounds = Omit<IndexedRows, "group">;
 
 /** Consecutive entries of one chunk that are indexed in one segment. */
-export interface Run extends BuiltRun {
-  readonly stream: NamedStream;
-  readonly coverage: ChunkCoverage;
+export class Run extends CompactTimeRange implements IndexedRows {
+  readonly segment: LiveSegment;
+  readonly firstRow: number;
+  readonly rows: number;
   /** The number of the chunk's distinct entries that come before the run. */
   readonly firstPosition: number;
-}
 
-/** Returns the part of a run between two milliseconds, both inclusive, unless it is empty. */
-export function clipRun(run: Run, firstMs: number, lastMs: number): Run | undefined {
-  const { baseMs, offsets } = run.group.data.timestamps;
-  const runEnd = run.firstRow + run.rows;
-  if (baseMs + offsets[run.firstRow]! >= firstMs && baseMs + offsets[runEnd - 1]! <= lastMs)
-    return run;
-  const firstRow = lowerBound(offsets, firstMs - baseMs, run.firstRow, runEnd);
-  const end = lowerBound(offsets, lastMs + 1 - baseMs, firstRow, runEnd);
-  if (firstRow === end) return undefined;
-  return {
-    ...run,
-    firstRow,
-    rows: end - firstRow,
-    firstPosition: run.firstPosition + firstRow - run.firstRow,
-    minTime: firstRow === run.firstRow ? run.minTime : startOfMs(baseMs + offsets[firstRow]!),
-    maxTime: end === runEnd ? run.maxTime : msToNs(baseMs + offsets[end - 1]!),
-  };
-}
+  constructor(segment: LiveSegment, bounds: RunBounds, firstPosition: number) {
+    super(bounds);
+    this.segment = segment;
+    this.firstRow = bounds.firstRow;
+    this.rows = bounds.rows;
+    this.firstPosition = firstPosition;
+  }
 
-/** Returns the millisecond of a row, which is counted from the start of its run. */
-export function rowMs({ group, firstRow }: Run, row: number): number {
-  const { baseMs, offsets } = group.data.timestamps;
-  return baseMs + offsets[firstRow + row]!;
+  get group(): MemoryGroup {
+    return this.segment.group;
+  }
+
+  /** Returns its rows up to a millisecond. A spilled run cannot be split, and keeps all or none. */
+  clip(lastMs: number): Run | undefined {
+    if (this.lastMs <= lastMs) return this;
+    const timestamps = this.group.data?.timestamps;
+    if (this.firstMs > lastMs || timestamps === undefined) return undefined;
+    const { baseMs, offsets } = timestamps;
+    const { firstRow, minTime } = this;
+    const end = lowerBound(offsets, lastMs + 1 - baseMs, firstRow, firstRow + this.rows);
+    const maxTime = msToNs(baseMs + offsets[end - 1]!);
+    const bounds = { firstRow, rows: end - firstRow, minTime, maxTime };
+    return new Run(this.segment, bounds, this.firstPosition);
+  }
 }
 
 /** Returns the earliest timestamp that rounds up to a millisecond. */
@@ -76,33 +79,68 @@ export function startOfMs(timeMs: number): bigint {
 
 /** Returns the last millisecond that the runs of a chunk cover. */
 export function lastCoveredMs(runs: readonly Run[]): number {
-  const lastRun = runs.at(-1);
-  return lastRun === undefined ? Number.NEGATIVE_INFINITY : rowMs(lastRun, lastRun.rows - 1);
+  return runs.at(-1)?.lastMs ?? Number.NEGATIVE_INFINITY;
 }
 
-/** An in-memory index over entries of many chunks. It is freed when no chunk uses it. */
+/** Returns the number of a chunk's distinct entries that its runs cover. */
+export function countCoveredRows(runs: readonly Run[]): number {
+  const lastRun = runs.at(-1);
+  return lastRun === undefined ? 0 : lastRun.firstPosition + lastRun.rows;
+}
+
+/** Identifies the segments of one cut or merge, among which each chunk is in few. */
+export interface Generation {
+  /** How often the rows have been regrouped by stream. */
+  readonly level: number;
+}
+
+/** An index over entries of many chunks. It is freed when no chunk uses it. */
 export class LiveSegment {
   readonly group: MemoryGroup;
-  readonly memoryBytes: number;
-  /** The run of each chunk that still uses this segment. */
-  readonly runs = new Map<ChunkCoverage, Run>();
-  /** The number of rows in those runs. */
+  readonly generation: Generation;
+  /** The chunks that have a run in this segment, or once had. */
+  readonly chunks: readonly ChunkCoverage[];
+  /** The number of runs that are in use, and of their rows. */
+  usedRuns = 0;
   usedRows = 0;
+  /** What the memory budget has been charged. */
+  reservedBytes = 0;
+  file: LocalFile | undefined;
+  /** Whether its unused rows may have words of deleted lines. */
+  mustRewrite = false;
   readonly #onUnused: (segment: LiveSegment) => void;
 
   /** `onUnused` is called when the last run is removed. */
-  constructor(group: MemoryGroup, runCount: number, onUnused: (segment: LiveSegment) => void) {
+  constructor(
+    { group, generation, chunks }: Pick<LiveSegment, "group" | "generation" | "chunks">,
+    onUnused: (segment: LiveSegment) => void,
+  ) {
     this.group = group;
-    this.memoryBytes = group.memoryBytes + RUN_BYTES * runCount;
+    this.generation = generation;
+    this.chunks = chunks;
     this.#onUnused = onUnused;
   }
 
-  /** Adds, replaces or removes the run of a chunk. */
-  setRun(coverage: ChunkCoverage, run: Run | undefined): void {
-    this.usedRows += (run?.rows ?? 0) - (this.runs.get(coverage)?.rows ?? 0);
-    if (run === undefined) this.runs.delete(coverage);
-    else this.runs.set(coverage, run);
-    if (this.runs.size === 0) this.#onUnused(this);
+  get memoryBytes(): number {
+    return this.group.memoryBytes + RUN_BYTES * this.chunks.length;
+  }
+
+  addRun({ rows }: Run): void {
+    this.usedRuns++;
+    this.usedRows += rows;
+  }
+
+  removeRun({ rows }: Run): void {
+    this.usedRows -= rows;
+    if (--this.usedRuns === 0) this.#onUnused(this);
+  }
+
+  /** Moves its entries, and all later ones of their chunks, back into the tails. That frees it. */
+  uncover(): void {
+    for (const coverage of this.chunks) {
+      const run = coverage.runs.find(({ segment }) => segment === this);
+      if (run !== undefined) coverage.uncoverFrom(run.firstMs);
+    }
   }
 }
 
@@ -111,7 +149,7 @@ export class ChunkCoverage {
   /** The highest `version` of any chunk. */
   static latestVersion = 0;
 
-  readonly stream: NamedStream;
+  stream: NamedStream;
   /** The week in which the chunk began. Only chunks of one week share segments. */
   readonly week: number;
   /** The array is replaced on every change, because queries keep it as their snapshot. */
@@ -159,40 +197,39 @@ export class ChunkCoverage {
     if (!wasPaused) this.#backoffMs = Math.min(2 * this.#backoffMs, MAX_BACKOFF_MS);
   }
 
-  /** Moves the entries from this millisecond on into the tail. */
+  /** Moves the entries from this millisecond on into the tail, and possibly some earlier ones. */
   uncoverFrom(fromMs: number): void {
     this.version = ++ChunkCoverage.latestVersion;
-    this.#validThroughMs = Math.min(this.#validThroughMs, fromMs - 1);
-    this.#extendTail(fromMs);
+    let tailMs = fromMs;
     this.runs = this.runs.flatMap((run) => {
-      const validRun = this.#validPart(run);
-      if (validRun !== run) run.segment.setRun(this, validRun);
+      const validRun = run.clip(fromMs - 1);
+      if (validRun === run) return run;
+      if (validRun === undefined) tailMs = Math.min(tailMs, run.firstMs);
+      else run.segment.addRun(validRun);
+      run.segment.removeRun(run);
       return validRun ?? [];
     });
+    this.#validThroughMs = Math.min(this.#validThroughMs, tailMs - 1);
+    this.#extendTail(tailMs);
   }
 
-  /** Adds a run that continues the existing ones, or replaces those that were merged into it. */
-  addRun({ group, segment, firstRow, rows, minTime, maxTime }: BuiltRun): void {
-    const earlier = this.runs.filter((other) => other.minTime < minTime);
-    const run = this.#validPart({
-      group,
-      stream: this.stream,
-      firstRow,
-      rows,
-      firstPosition: sumRows(earlier),
-      minTime,
-      maxTime,
-      segment,
-      coverage: this,
-    });
+  /** Adds a run of the entries that were last taken for indexing. Its segment must be in memory. */
+  addRun(segment: LiveSegment, bounds: RunBounds): void {
+    const run = new Run(segment, bounds, countCoveredRows(this.runs)).clip(this.#validThroughMs);
     if (run === undefined) return;
-    const later = this.runs.filter((other) => other.minTime > run.maxTime);
-    for (const replaced of this.runs.slice(earlier.length, this.runs.length - later.length))
-      replaced.segment.setRun(this, undefined);
-    const isFromTail = earlier.length === this.runs.length;
-    if (isFromTail) this.tailStartMs = this.#nextTailStartMs;
-    run.segment.setRun(this, run);
-    this.runs = earlier.concat(run, later);
+    this.tailStartMs = this.#nextTailStartMs;
+    segment.addRun(run);
+    this.runs = this.runs.toSpliced(this.runs.length, 0, run);
+  }
+
+  /** Replaces consecutive runs with their copy, unless one of them has been invalidated. */
+  replaceRuns(sources: readonly Run[], segment: LiveSegment, bounds: RunBounds): void {
+    const first = this.runs.indexOf(sources[0]!);
+    if (first < 0 || sources.some((source, index) => source !== this.runs[first + index])) return;
+    const run = new Run(segment, bounds, sources[0]!.firstPosition);
+    segment.addRun(run);
+    this.runs = this.runs.toSpliced(first, sources.length, run);
+    for (const source of sources) source.segment.removeRun(source);
   }
 
   /** Keeps the tail from ever being indexed. */
@@ -212,15 +249,11 @@ export class ChunkCoverage {
   release(): void {
     this.stopIndexing();
     this.uncoverFrom(Number.NEGATIVE_INFINITY);
+    this.stream = NO_STREAM;
   }
 
   #extendTail(timeMs: number): void {
     this.tailStartMs = Math.min(this.tailStartMs, timeMs);
     this.#nextTailStartMs = Math.min(this.#nextTailStartMs, timeMs);
-  }
-
-  /** Shortens a run to its rows up to `#validThroughMs`. Returns undefined if none remain. */
-  #validPart(run: Run): Run | undefined {
-    return clipRun(run, Number.NEGATIVE_INFINITY, this.#validThroughMs);
   }
 }

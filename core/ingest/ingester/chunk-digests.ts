@@ -4,9 +4,9 @@
  * twice. That can make equal replicas look different, but never the reverse.
  */
 
-import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
+import { toLanes, toMsCeil } from "../../lib/bytes/timestamp-lanes.ts";
 import type { Digest, Digests } from "../../model/digests.ts";
-import type { ChunkBuilder } from "../../storage/chunk/builder.ts";
+import type { UnflushedChunk } from "../../storage/chunk/unflushed-chunk.ts";
 import { hashRows } from "../../storage/segment/digests.ts";
 
 /** Cells are widened when they would have fewer rows than this on average. */
@@ -26,7 +26,7 @@ export class ChunkDigests implements Digest {
   #snapshot: Digests | undefined;
 
   /** Digests the entries of a chunk that was restored from a checkpoint. */
-  static async from(builder: ChunkBuilder): Promise<ChunkDigests> {
+  static async from(builder: UnflushedChunk): Promise<ChunkDigests> {
     const digests = new ChunkDigests();
     for (const handle of builder.handles()) {
       const block = await handle.read();
@@ -106,9 +106,4 @@ export class ChunkDigests implements Digest {
     this.#cellCount = count;
     return Math.floor(timeMs / widthMs) - firstCell;
   }
-}
-
-/** Rounds nanoseconds up to milliseconds. Splitting 2^32 into 4294e6 + 967296 keeps it exact. */
-export function toMsCeil(low: number, high: number): number {
-  return high * 4294 + Math.ceil((high * 967_296 + low) / 1e6);
 }

@@ -5,11 +5,12 @@ import { nsToMs } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
 import type { Meter } from "../../ports/meter.ts";
-import { ChunkBuilder, type ChunkOptions } from "../../storage/chunk/builder.ts";
+import type { ChunkOptions } from "../../storage/chunk/builder.ts";
+import { UnflushedChunk } from "../../storage/chunk/unflushed-chunk.ts";
 import type { IngesterSettings } from "./settings.ts";
 
 /** Creates an empty chunk, given the timestamp of its first line. */
-export type ChunkFactory = (time: bigint) => ChunkBuilder;
+export type ChunkFactory = (time: bigint) => UnflushedChunk;
 
 export interface ChunkFactoryDeps {
   readonly settings: IngesterSettings;
@@ -23,26 +24,21 @@ export function createChunkFactory({
   settings,
   schema,
   codecs,
-  clock,
   meter,
 }: ChunkFactoryDeps): ChunkFactory {
   // Similar chunks share one options object.
-  const sharedOptions = new Map<string, ChunkOptions>();
+  const sharedOptions = new Map<number, ChunkOptions>();
   return (time) => {
     meter.count("loki_ingester_chunks_created_total", 1);
     const format = getChunkFormat(periodAt(schema, nsToMs(time)));
-    // Older lines are a backfill. Their timestamps do not tell how fast a block fills.
-    const cutsEarly = clock.nowMs() - nsToMs(time) < 2 * settings.maxChunkAgeMs;
-    const key = `${format} ${cutsEarly}`;
-    const options = sharedOptions.get(key) ?? {
+    const options = sharedOptions.get(format) ?? {
       format,
       encoding: ENCODINGS[settings.chunkEncoding],
       blockSize: settings.chunkBlockSize,
       targetSize: settings.chunkTargetSize,
-      cutsEarly,
       codecs,
     };
-    sharedOptions.set(key, options);
-    return new ChunkBuilder(options);
+    sharedOptions.set(format, options);
+    return new UnflushedChunk(options);
   };
 }

@@ -1,11 +1,10 @@
 /**
- * Keeps the ingester's streams and chunks within their part of the memory budget. As that part
- * fills, it takes these steps, cheapest first:
+ * Keeps the ingester's streams and chunks within their part of the memory budget, by moving
+ * ("spilling") lines to the local disk. Their chunks stay open.
  *
- * 1. Compress the open blocks ("heads") of the largest chunks early.
- * 2. Close the largest open chunks, and start a flush.
- * 3. Spill closed chunks to the local disk, if the flush does not keep up.
- * 4. Make pushes wait, and finally reject them.
+ * Slow chunks share a small buffer, whatever the budget. The others will soon be flushed, so they are
+ * spilled only when memory is short. Chunks are closed early only without a working disk, or if
+ * their descriptors alone fill the memory. As a last resort, pushes wait and are rejected.
  *
  * Measuring visits every chunk, so between measurements the growth is estimated from the pushes.
  */
@@ -18,13 +17,14 @@ import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { InstanceMap } from "./instance.ts";
+import { PartFiles } from "./part-files.ts";
 import type { SpillFiles } from "./spill-files.ts";
-import type { MemChunk } from "./stream.ts";
+import type { MemChunk, Stream } from "./stream.ts";
 
 /** The approximate sizes of the objects that stay in memory even when a chunk is spilled. */
 const STREAM_OVERHEAD_BYTES = 1000;
-const CHUNK_OVERHEAD_BYTES = 500;
-const BLOCK_OVERHEAD_BYTES = 250;
+const CHUNK_OVERHEAD_BYTES = 600;
+const BLOCK_OVERHEAD_BYTES = 120;
 /** What a row adds to a head besides its line: its columns and typical metadata. */
 const ROW_OVERHEAD_BYTES = 100;
 
@@ -32,17 +32,36 @@ const ROW_OVERHEAD_BYTES = 100;
 const FLUSH_FRACTION = 3 / 4;
 const SPILL_FRACTION = 7 / 8;
 const TARGET_FRACTION = 1 / 2;
+/** A flush that would free less is not worth a sweep and an index file. */
+const MIN_FLUSHED_FRACTION = 1 / 8;
 /** Chunk data keeps this fraction of the holder's maximum, however much other holders use. */
-const MIN_ROOM_FRACTION = 1 / 4;
+const MIN_ROOM_FRACTION = 3 / 16;
+/** The rest of the maximum is only for descriptors, which cannot be spilled. */
+const MAX_ROOM_FRACTION = 3 / 4;
 /** Memory is measured again after an estimated growth of this fraction of the maximum. */
 const MEASURE_FRACTION = 1 / 16;
-/** Compressing a smaller head would save little more than its block's objects take. */
-const MIN_EARLY_CUT_BYTES = 4 << 10;
+/** A chunk that grows more slowly takes several minutes to fill. */
+const SLOW_BYTES_PER_MS = 8;
+/** Rows are assumed to be this old when a measurement first sees them. */
+const INITIAL_AGE_MS = 1000;
+/** The memory for slow chunks. It grows with the streams, so that their parts are not tiny. */
+const SLOW_BYTES = 32 << 20;
+const SLOW_BYTES_PER_STREAM = 2 << 10;
+/** A spill of slow chunks frees this fraction of that memory. */
+const SLOW_SPILL_FRACTION = 1 / 4;
+/** Without a disk, compressing a smaller buffer would save too little. */
+const MIN_COMPRESSED_BUFFER_BYTES = 4 << 10;
+/** Descriptors may take this fraction of the holder's maximum. Beyond it, chunks are closed. */
+const MAX_OVERHEAD_FRACTION = 15 / 16;
+const CLOSED_OVERHEAD_FRACTION = 1 / 8;
 /** Closed chunks beyond this size are spilled even if there is room, since the store is far behind. */
 const MAX_WAITING_BYTES = 256 << 20;
 
+/** A stream whose lines are spilled keeps a copy of the last for this long, to detect a retry. */
+const LAST_LINE_MS = 60_000;
 const PUSH_WAIT_MS = 3000;
-const SPILL_RETRY_MS = 10_000;
+const RECLAIM_PERIOD_MS = 30_000;
+const STREAMS_PER_STEP = 256;
 
 export interface ChunkMemoryDeps {
   readonly holder: MemoryHolder;
@@ -62,18 +81,25 @@ export interface ChunkUsage {
   openBytes: number;
   /** The memory of the closed chunks that are not yet uploaded. */
   waitingBytes: number;
-  /** The size on disk of the spilled chunks that are not yet indexed. */
+  /** The memory of the slow chunks, and what they may take if memory is ample. */
+  slowBytes: number;
+  maxSlowBytes: number;
+  /** The size on disk of the closed chunks that this ingester has yet to store and index. */
   spilledBytes: number;
+  /** The size on disk of the open chunks. */
+  openDiskBytes: number;
 }
 
 export class ChunkMemory {
   readonly holder: MemoryHolder;
   /** As of the last measurement; see `ChunkUsage`. */
   spilledBytes = 0;
+  openDiskBytes = 0;
   readonly #deps: ChunkMemoryDeps;
   readonly #reservation: MemoryReservation;
-  #spillFiles: SpillFiles | undefined;
-  #spillPausedUntilMs = 0;
+  #partFiles: PartFiles | undefined;
+  #nextReclaimMs = 0;
+  #mustRewriteFiles = false;
   #unmeasuredBytes = 0;
   #relieving: Promise<void> | undefined;
 
@@ -85,7 +111,18 @@ export class ChunkMemory {
 
   /** Without spill files, chunks leave memory only through a flush. */
   useSpillFiles(spillFiles: SpillFiles): void {
-    this.#spillFiles = spillFiles;
+    this.#partFiles = new PartFiles(spillFiles);
+  }
+
+  /** Makes the next `relieve` look for unused disk space. */
+  reclaimSoon(): void {
+    this.#nextReclaimMs = 0;
+  }
+
+  /** Has the lines that are stored by now removed from the disk once their chunks are released. */
+  purgeStoredLines(): void {
+    this.#mustRewriteFiles = true;
+    this.reclaimSoon();
   }
 
   /** Reserves the estimated memory for rows that are about to be appended to one stream. */
@@ -133,16 +170,25 @@ export class ChunkMemory {
       dataBytes: 0,
       openBytes: 0,
       waitingBytes: 0,
+      slowBytes: 0,
+      maxSlowBytes: SLOW_BYTES,
       spilledBytes: 0,
+      openDiskBytes: 0,
     };
+    const nowMs = this.#deps.clock.ticksMs();
+    const hasDisk = this.#partFiles?.isWritable ?? false;
     for (const instance of this.#deps.instances) {
-      for (const { labelText, lastLine, chunks } of instance.streams()) {
+      usage.maxSlowBytes += SLOW_BYTES_PER_STREAM * instance.streamCount;
+      for (const stream of instance.streams()) {
+        forgetOldLine(stream, nowMs);
+        const { labelText, lastLine, chunks } = stream;
         usage.overheadBytes += STREAM_OVERHEAD_BYTES + labelText.length + lastLine.length;
-        for (const chunk of chunks) addChunkUsage(usage, chunk);
+        for (const chunk of chunks) addChunkUsage(usage, chunk, nowMs, hasDisk);
       }
     }
     this.#unmeasuredBytes = 0;
     this.spilledBytes = usage.spilledBytes;
+    this.openDiskBytes = usage.openDiskBytes;
     this.#reservation.resize(usage.overheadBytes + usage.dataBytes);
     this.#deps.meter.gauge("lokits_ingester_spilled_bytes", usage.spilledBytes);
     return usage;
@@ -153,12 +199,8 @@ export class ChunkMemory {
    * for the store and never rejects. Concurrent callers share one run.
    */
   relieve(ceilingBytes = Number.POSITIVE_INFINITY): Promise<void> {
-    const { clock, logger } = this.#deps;
     this.#relieving ??= this.#relieve(ceilingBytes)
-      .catch((err) => {
-        this.#spillPausedUntilMs = clock.ticksMs() + SPILL_RETRY_MS;
-        logger.log("error", "failed to move chunks from memory to the WAL disk", { err });
-      })
+      .catch(this.#logFailure)
       .finally(() => {
         this.#relieving = undefined;
       });
@@ -170,21 +212,49 @@ export class ChunkMemory {
     return this.#relieving ?? Promise.resolve();
   }
 
+  readonly #logFailure = (err: unknown): void => {
+    this.#deps.logger.log("error", "failed to move chunks from memory to the WAL disk", { err });
+  };
+
   async #relieve(ceilingBytes: number): Promise<void> {
     const { clock, startFlush } = this.#deps;
     const pacer = new Pacer(clock, undefined, "flush");
     let usage = this.measure();
+    const spill = async (matches: ChunkFilter, bytes: number) => {
+      if (bytes <= 0) return;
+      await this.#spill(matches, bytes, pacer).catch(this.#logFailure);
+      usage = this.measure();
+    };
     const roomBytes = Math.min(ceilingBytes, this.#roomForData(usage));
     const targetBytes = TARGET_FRACTION * roomBytes;
+    const maxSlowBytes = Math.min(usage.maxSlowBytes, targetBytes);
+    if (usage.slowBytes > maxSlowBytes)
+      await spill(isSlow, usage.slowBytes - (1 - SLOW_SPILL_FRACTION) * maxSlowBytes);
     if (usage.dataBytes > FLUSH_FRACTION * roomBytes) {
-      await this.#shrinkOpenChunks(usage.openBytes - targetBytes, pacer);
-      usage = this.measure();
+      await spill(isOpen, usage.openBytes - targetBytes);
+      if (!this.#partFiles?.isWritable) {
+        this.#closeLargest(({ builder }) => builder.memoryBytes, usage.openBytes - targetBytes);
+        usage = this.measure();
+      }
       // Any data beyond the open chunks is in closed ones, which a flush can free.
-      if (usage.dataBytes > usage.openBytes) startFlush();
+      if (usage.dataBytes - usage.openBytes > MIN_FLUSHED_FRACTION * roomBytes) startFlush();
     }
     if (usage.dataBytes > SPILL_FRACTION * roomBytes)
-      await this.#spill(usage.dataBytes - targetBytes, pacer);
-    else if (usage.waitingBytes > MAX_WAITING_BYTES) await this.#spill(usage.waitingBytes, pacer);
+      await spill(isClosed, usage.dataBytes - targetBytes);
+    else if (usage.waitingBytes > MAX_WAITING_BYTES) await spill(isClosed, usage.waitingBytes);
+    if (usage.overheadBytes > MAX_OVERHEAD_FRACTION * this.holder.maxBytes) {
+      this.#closeLargest(measureOverhead, CLOSED_OVERHEAD_FRACTION * usage.overheadBytes);
+      startFlush();
+    }
+    if (clock.ticksMs() >= this.#nextReclaimMs) await this.#reclaim(pacer);
+  }
+
+  async #reclaim(pacer: Pacer): Promise<void> {
+    const { clock, instances } = this.#deps;
+    if (this.#mustRewriteFiles) this.#partFiles?.rewriteAll();
+    this.#mustRewriteFiles = false;
+    this.#nextReclaimMs = clock.ticksMs() + RECLAIM_PERIOD_MS;
+    if (await this.#partFiles?.reclaim(instances, pacer)) this.reclaimSoon();
   }
 
   /**
@@ -195,57 +265,103 @@ export class ChunkMemory {
   #roomForData({ overheadBytes }: ChunkUsage): number {
     const { limitWithoutQueries: limitBytes, maxBytes } = this.holder;
     const preferredBytes = Math.max(limitBytes - overheadBytes, MIN_ROOM_FRACTION * maxBytes);
-    return Math.max(0, Math.min(preferredBytes, maxBytes - overheadBytes));
+    return Math.max(
+      0,
+      Math.min(preferredBytes, MAX_ROOM_FRACTION * maxBytes, maxBytes - overheadBytes),
+    );
   }
 
-  /** Reduces the open chunks by `excessBytes`: it compresses heads, and then closes chunks. */
-  async #shrinkOpenChunks(excessBytes: number, pacer: Pacer): Promise<void> {
-    if (excessBytes <= 0) return;
-    let remainingBytes = excessBytes;
-    for (const { builder, closed } of this.#selectLargest(isOpen, Number.POSITIVE_INFINITY)) {
-      if (remainingBytes <= 0) return;
-      // A chunk may have been closed during an earlier await.
-      if (closed || builder.headMemoryBytes < MIN_EARLY_CUT_BYTES) continue;
-      const bytesBefore = builder.memoryBytes;
-      await builder.compressHead();
-      remainingBytes -= bytesBefore - builder.memoryBytes;
+  /**
+   * Compresses matching chunks that take `bytes` of memory, and moves them to the disk if there is
+   * one. Choosing them by size times age gives the fewest parts for a given amount of memory.
+   */
+  async #spill(matches: ChunkFilter, bytes: number, pacer: Pacer): Promise<void> {
+    const { instances, clock } = this.#deps;
+    const files = this.#partFiles?.isWritable ? this.#partFiles : undefined;
+    const nowMs = clock.ticksMs();
+    const minBytes = files === undefined ? MIN_COMPRESSED_BUFFER_BYTES : 1;
+    const candidates = [];
+    let visited = 0;
+    for (const instance of instances) {
+      for (const stream of instance.streams()) {
+        for (const chunk of stream.chunks) {
+          const size = files === undefined ? chunk.builder.bufferBytes : chunk.builder.memoryBytes;
+          if (size >= minBytes && matches(chunk, nowMs))
+            candidates.push({ stream, chunk, size, score: size * getAgeMs(chunk, nowMs) });
+        }
+        if (++visited % STREAMS_PER_STEP === 0) await pacer.step();
+      }
+    }
+    candidates.sort((a, b) => b.score - a.score);
+    let remainingBytes = bytes;
+    for (const { stream, chunk, size } of candidates) {
+      if (remainingBytes <= 0) break;
+      remainingBytes -= size;
+      chunk.bufferedSinceMs = undefined;
+      await chunk.builder.freeze();
+      stream.summary = undefined;
+      await files?.add(chunk);
       await pacer.step();
     }
-    for (const chunk of this.#selectLargest(isOpen, remainingBytes)) chunk.closed = true;
+    await files?.finish();
   }
 
-  async #spill(bytes: number, pacer: Pacer): Promise<void> {
-    if (this.#deps.clock.ticksMs() < this.#spillPausedUntilMs) return;
-    await this.#spillFiles?.spill(this.#selectLargest(canSpill, bytes), pacer);
-    this.measure();
-  }
-
-  /** Returns the largest matching chunks, as many as it takes to reach `totalBytes` of memory. */
-  #selectLargest(matches: (chunk: MemChunk) => boolean, totalBytes: number): MemChunk[] {
-    const candidates = [...this.#deps.instances.chunks()].filter(matches);
-    candidates.sort((a, b) => b.builder.memoryBytes - a.builder.memoryBytes);
-    let count = 0;
-    for (let bytes = 0; bytes < totalBytes && count < candidates.length; count++)
-      bytes += candidates[count]!.builder.memoryBytes;
-    return candidates.slice(0, count);
+  /** Closes the largest open chunks, as many as it takes to reach `totalBytes`. */
+  #closeLargest(sizeOf: (chunk: MemChunk) => number, totalBytes: number): void {
+    const candidates = [...this.#deps.instances.chunks()].filter(isOpen);
+    let remainingBytes = totalBytes;
+    for (const chunk of candidates.sort((a, b) => sizeOf(b) - sizeOf(a))) {
+      if (remainingBytes <= 0) return;
+      remainingBytes -= sizeOf(chunk);
+      chunk.closed = true;
+    }
   }
 }
 
-function addChunkUsage(usage: ChunkUsage, chunk: MemChunk): void {
-  const { builder, closed, flushedMs, indexed, digests } = chunk;
-  usage.overheadBytes += digests?.memoryBytes ?? 0;
-  const { memoryBytes } = builder;
-  usage.overheadBytes += CHUNK_OVERHEAD_BYTES + BLOCK_OVERHEAD_BYTES * builder.blocks.length;
+function addChunkUsage(usage: ChunkUsage, chunk: MemChunk, nowMs: number, hasDisk: boolean): void {
+  const { builder, closed } = chunk;
+  const { memoryBytes, bufferBytes, parts } = builder;
+  usage.overheadBytes += measureOverhead(chunk);
   usage.dataBytes += memoryBytes;
-  if (!closed) usage.openBytes += memoryBytes;
-  else if (flushedMs === undefined) usage.waitingBytes += memoryBytes;
-  if (builder.isSpilled && !indexed) usage.spilledBytes += builder.compressedSize;
+  if (memoryBytes > 0) chunk.bufferedSinceMs ??= nowMs;
+  if (memoryBytes > 0 && isSlow(chunk, nowMs))
+    usage.slowBytes += hasDisk ? memoryBytes : bufferBytes;
+  const diskBytes = Math.max(0, (parts?.size ?? 0) - (memoryBytes - bufferBytes));
+  if (!closed) {
+    usage.openBytes += memoryBytes;
+    usage.openDiskBytes += diskBytes;
+    return;
+  }
+  if (chunk.flushedMs === undefined) usage.waitingBytes += memoryBytes;
+  if (!chunk.indexed && chunk.deferredMs === undefined) usage.spilledBytes += diskBytes;
+}
+
+/** A later duplicate is still dropped, when the chunk is read or flushed. */
+function forgetOldLine(stream: Stream, nowMs: number): void {
+  const chunk = stream.chunks.at(-1);
+  if (chunk?.builder.parts !== undefined && nowMs - chunk.lastUpdatedMs > LAST_LINE_MS)
+    stream.forgetLastLine();
+}
+
+function measureOverhead({ builder, digests }: MemChunk): number {
+  const blocks = builder.bufferedBlocks + (builder.parts?.blockCount ?? 0);
+  return CHUNK_OVERHEAD_BYTES + BLOCK_OVERHEAD_BYTES * blocks + (digests?.memoryBytes ?? 0);
+}
+
+type ChunkFilter = (chunk: MemChunk, nowMs: number) => boolean;
+
+function getAgeMs({ bufferedSinceMs }: MemChunk, nowMs: number): number {
+  return INITIAL_AGE_MS + Math.max(0, nowMs - (bufferedSinceMs ?? nowMs));
+}
+
+function isSlow(chunk: MemChunk, nowMs: number): boolean {
+  return chunk.builder.bufferBytes < SLOW_BYTES_PER_MS * getAgeMs(chunk, nowMs);
 }
 
 function isOpen({ closed }: MemChunk): boolean {
   return !closed;
 }
 
-function canSpill({ closed, builder }: MemChunk): boolean {
-  return closed && !builder.isSpilled;
+function isClosed({ closed }: MemChunk): boolean {
+  return closed;
 }

@@ -12,22 +12,28 @@ import { lowerBound } from "../../lib/bytes/lower-bound.ts";
 import { maxBigInt, minBigInt } from "../../model/bigints.ts";
 import { type Block, lineBytes, sumRows } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
-import { msToNs } from "../../model/time.ts";
+import { msToNs, nsToMsCeil } from "../../model/time.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type {
   BlockHandle,
   InMemoryBlock,
   MemoryIndex,
   MemorySpan,
+  MsBounds,
   Select,
   SpanData,
 } from "../../ports/log-source.ts";
+import type { PartList } from "../../storage/chunk/chunk-part.ts";
 import { groupOverlappingBlocks, mergeBlocks, rowsWithin } from "../../storage/chunk/merge.ts";
 import { compactBlock, sliceRows } from "../../storage/chunk/replicas.ts";
 import { SmallHead } from "../../storage/chunk/small-head.ts";
 import { copyRows, pickRows } from "../../storage/chunk/sort.ts";
-import { MAX_SPARSE_FRACTION, openSpan, toInMemoryBlock } from "../../storage/store/open-span.ts";
-import { type Run, rowMs, startOfMs } from "./chunk-coverage.ts";
+import {
+  createInMemoryHandle,
+  MAX_SPARSE_FRACTION,
+  toInMemoryBlock,
+} from "../../storage/store/open-span.ts";
+import { countCoveredRows, type Run, startOfMs } from "./chunk-coverage.ts";
 import type { MemChunk } from "./stream.ts";
 
 /** The memory of a span with the scan's records of it, and of the handle of each of its blocks. */
@@ -56,9 +62,12 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
   readonly maxTime: bigint;
   readonly storedAs: ChunkRef | undefined;
   readonly runs: readonly Run[];
+  readonly lineBytes: number;
   readonly #tailStartMs: number;
   readonly #hasDuplicates: boolean;
-  readonly #content: SmallHead | readonly BlockHandle[];
+  readonly #parts: PartList | undefined;
+  readonly #rows: number;
+  readonly #buffered: SmallHead | readonly BlockHandle[];
   readonly #query: Select;
   readonly #codecs: Codecs;
   #selectionBytes = 0;
@@ -66,12 +75,11 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
   /** Returns undefined unless the chunk overlaps the query's time range. */
   static create(chunk: MemChunk, query: Select, codecs: Codecs): ChunkSpan | undefined {
     const { builder } = chunk;
-    const { smallContent } = builder;
-    if (smallContent === undefined && builder.rows === 0) return undefined;
-    const bounds = smallContent ?? builder.bounds();
+    if (builder.rows === 0) return undefined;
+    const bounds = builder.bounds();
     if (bounds.maxTime < query.from || bounds.minTime >= query.through) return undefined;
-    const hasHead = smallContent === undefined && !builder.isSpilled;
-    query.memory?.reserve(SPAN_BYTES + HANDLE_BYTES * (builder.blocks.length + Number(hasHead)));
+    const hasHead = builder.smallBuffer === undefined && builder.bufferBytes > 0;
+    query.memory?.reserve(SPAN_BYTES + HANDLE_BYTES * (builder.bufferedBlocks + Number(hasHead)));
     return new ChunkSpan(chunk, bounds, query, codecs);
   }
 
@@ -87,7 +95,10 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
     this.runs = coverage?.runs ?? NO_RUNS;
     this.#tailStartMs = coverage?.tailStartMs ?? Number.NEGATIVE_INFINITY;
     this.#hasDuplicates = coverage?.hasDuplicates ?? false;
-    this.#content = builder.smallContent ?? builder.handles(query.lease);
+    this.lineBytes = builder.rowBytes;
+    this.#rows = builder.rows;
+    this.#parts = builder.parts;
+    this.#buffered = builder.smallBuffer ?? builder.bufferedHandles(query.lease);
     this.#query = query;
     this.#codecs = codecs;
   }
@@ -105,12 +116,17 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
     return true;
   }
 
-  get #handles(): readonly BlockHandle[] {
-    return this.#content instanceof SmallHead ? [this.#content.handle()] : this.#content;
+  /** Leaves out the parts that are wholly outside a range of milliseconds. */
+  #listHandles(firstMs?: number, lastMs?: number): readonly BlockHandle[] {
+    const buffered =
+      this.#buffered instanceof SmallHead ? [this.#buffered.handle()] : this.#buffered;
+    return this.#parts?.handles(firstMs, lastMs).concat(buffered) ?? buffered;
   }
 
-  get lineBytes(): number {
-    return this.#handles.reduce((sum, { bytes }) => sum + bytes, 0);
+  #listInRange(firstMs = Number.NEGATIVE_INFINITY): readonly BlockHandle[] {
+    if (this.#parts === undefined) return this.#listHandles();
+    const { from, through } = this.#query;
+    return this.#listHandles(Math.max(firstMs, nsToMsCeil(from)), nsToMsCeil(through));
   }
 
   get indexed(): MemoryIndex | undefined {
@@ -123,7 +139,7 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
 
   async open(): Promise<BlockHandle[]> {
     const { stats } = this.#query;
-    return this.#handles.map((handle) => ({
+    return this.#listInRange().map((handle) => ({
       ...handle,
       read: () => {
         if (stats !== undefined) {
@@ -136,11 +152,15 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
   }
 
   async data(): Promise<SpanData> {
-    return { kind: "held", blocks: await Promise.all(this.#handles.map(toInMemoryBlock)) };
+    return { kind: "held", blocks: await Promise.all(this.#listInRange().map(toInMemoryBlock)) };
   }
 
   /** Returns a span with the selected rows and the tail. `selection[i]` lists rows of `runs[i]`. */
-  select(selection: readonly (ArrayLike<number> | undefined)[], runs = this.runs): MemorySpan {
+  select(
+    selection: readonly (ArrayLike<number> | undefined)[],
+    bounds?: MsBounds,
+    runs = this.runs,
+  ): MemorySpan {
     const selectedRows = selection.reduce((sum, rows) => sum + (rows?.length ?? 0), 0);
     // A scan keeps one selection of a span at a time, so only the largest is charged.
     const bytes = SELECTION_BYTES + Uint32Array.BYTES_PER_ELEMENT * selectedRows;
@@ -148,15 +168,16 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
       this.#query.memory?.reserve(bytes - this.#selectionBytes);
       this.#selectionBytes = bytes;
     }
-    const selected = selectedRows > 0 ? locateRows(runs, selection, selectedRows) : undefined;
+    const selected =
+      selectedRows > 0 ? locateRows(runs, selection, selectedRows, bounds) : undefined;
     const { hasTail } = this;
-    const allRows = sumRows(this.#handles);
-    const tailRows = hasTail ? allRows - sumRows(this.runs) : 0;
+    const allRows = this.#rows;
+    const tailRows = hasTail ? allRows - countCoveredRows(this.runs) : 0;
     const rows = selectedRows + tailRows;
-    const data = async (): Promise<SpanData> => {
+    const listBlocks = async () => {
       const blocks = selected === undefined ? [] : await this.#takeSelected(selected);
       if (hasTail) blocks.push(...(await this.#takeTail()));
-      return { kind: "held", blocks };
+      return blocks;
     };
     return {
       kind: "memory",
@@ -166,28 +187,40 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
       lineBytes: Math.ceil((this.lineBytes * rows) / allRows),
       isFilling: true,
       isSparse: rows <= MAX_SPARSE_FRACTION * allRows,
-      open: async () => openSpan(await data(), { codecs: this.#codecs, stats: this.#query.stats }),
-      data,
+      open: async () => (await listBlocks()).map((block) => this.#toHandle(block)),
+      data: async () => ({
+        kind: "held",
+        blocks: await Promise.all((await listBlocks()).map(({ load }) => load())),
+      }),
     };
   }
 
-  async #takeTail(): Promise<InMemoryBlock[]> {
+  #toHandle({ minTime, maxTime, rows, bytes, load }: LazyBlock): BlockHandle {
+    const options = { codecs: this.#codecs, stats: this.#query.stats };
+    const read = async () => await createInMemoryHandle(await load(), options).read();
+    return { minTime, maxTime, rows, bytes, read };
+  }
+
+  async #takeTail(): Promise<LazyBlock[]> {
     const from = startOfMs(this.#tailStartMs);
-    const blocks: InMemoryBlock[] = [];
-    for (const handle of this.#handles) {
-      if (handle.minTime >= from) blocks.push(await toInMemoryBlock(handle));
-      else if (handle.maxTime >= from)
-        blocks.push(wrapBlock(compactBlock(await readFrom(handle, from))));
+    const blocks: LazyBlock[] = [];
+    for (const handle of this.#listInRange(this.#tailStartMs)) {
+      if (handle.maxTime < from) continue;
+      const load = async () =>
+        handle.minTime >= from
+          ? await toInMemoryBlock(handle)
+          : wrapBlock(compactBlock(await readFrom(handle, from)));
+      blocks.push(await deferIfSpilled(handle, { minTime: from, maxTime: this.maxTime }, load));
     }
     return blocks;
   }
 
-  async #takeSelected(selected: SelectedRows): Promise<InMemoryBlock[]> {
+  async #takeSelected(selected: SelectedRows): Promise<LazyBlock[]> {
     const { positions } = selected;
-    const blocks: InMemoryBlock[] = [];
+    const blocks: LazyBlock[] = [];
     let firstPosition = 0;
     let nextSelected = 0;
-    for (const handles of groupOverlappingBlocks(this.#handles)) {
+    for (const handles of groupOverlappingBlocks(this.#listHandles())) {
       if (nextSelected === positions.length) break;
       // Overlapping blocks are merged to find a row in them, or to count their distinct entries.
       const mayHaveSelectedRow = positions[nextSelected]! < firstPosition + sumRows(handles);
@@ -199,14 +232,40 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
         const rows: number[] = [];
         for (let index = nextSelected; index < end; index++)
           rows.push(positions[index]! - firstPosition);
-        const block = merged === undefined ? await toInMemoryBlock(handles[0]!) : wrapBlock(merged);
-        blocks.push(narrowBlock(block, rows, selected));
+        const load = async () => narrowBlock(await toInMemoryBlock(handles[0]!), rows, selected);
+        blocks.push(
+          merged === undefined
+            ? await deferIfSpilled(handles[0]!, selected, load)
+            : toLazyBlock(narrowBlock(wrapBlock(merged), rows, selected)),
+        );
       }
       firstPosition = endPosition;
       nextSelected = end;
     }
     return blocks;
   }
+}
+
+/** Some rows of a block. They are within the bounds, and at most as many as stated. */
+interface LazyBlock extends Pick<InMemoryBlock, "minTime" | "maxTime" | "rows" | "bytes"> {
+  readonly load: () => InMemoryBlock | Promise<InMemoryBlock>;
+}
+
+function toLazyBlock(block: InMemoryBlock): LazyBlock {
+  const { minTime, maxTime, rows, bytes } = block;
+  return { minTime, maxTime, rows, bytes, load: () => block };
+}
+
+/** A query that reaches its limit then never reads the block from the disk. */
+async function deferIfSpilled(
+  handle: BlockHandle,
+  bounds: Pick<LazyBlock, "minTime" | "maxTime">,
+  load: LazyBlock["load"],
+): Promise<LazyBlock> {
+  if (handle.load === undefined) return toLazyBlock(await load());
+  const minTime = maxBigInt(handle.minTime, bounds.minTime);
+  const maxTime = minBigInt(handle.maxTime, bounds.maxTime);
+  return { minTime, maxTime, rows: handle.rows, bytes: handle.bytes, load };
 }
 
 /** Returns the distinct entries of overlapping blocks from a timestamp on, in time order. */
@@ -231,21 +290,24 @@ function locateRows(
   runs: readonly Run[],
   selection: readonly (ArrayLike<number> | undefined)[],
   count: number,
+  bounds: MsBounds | undefined,
 ): SelectedRows {
   const positions = new Uint32Array(count);
   let next = 0;
-  let minTime: bigint | undefined;
-  let maxTime = 0n;
-  for (const [index, run] of runs.entries()) {
+  let firstRun: Run | undefined;
+  let lastRun: Run | undefined;
+  for (let index = 0; index < selection.length; index++) {
     const rows = selection[index];
-    if (rows !== undefined && rows.length > 0) {
-      for (let row = 0; row < rows.length; row++)
-        positions[next++] = run.firstPosition + rows[row]!;
-      minTime ??= maxBigInt(run.minTime, startOfMs(rowMs(run, rows[0]!)));
-      maxTime = minBigInt(run.maxTime, msToNs(rowMs(run, rows[rows.length - 1]!)));
-    }
+    if (rows === undefined || rows.length === 0) continue;
+    lastRun = runs[index]!;
+    firstRun ??= lastRun;
+    for (let row = 0; row < rows.length; row++)
+      positions[next++] = lastRun.firstPosition + rows[row]!;
   }
-  return { positions, minTime: minTime!, maxTime };
+  const firstMs = bounds?.firstMs ?? firstRun!.firstMs;
+  const lastMs = bounds?.lastMs ?? lastRun!.lastMs;
+  const minTime = maxBigInt(firstRun!.minTime, startOfMs(firstMs));
+  return { positions, minTime, maxTime: minBigInt(lastRun!.maxTime, msToNs(lastMs)) };
 }
 
 /** Keeps some rows of a block. A compressed block is left for its reader to decode. */

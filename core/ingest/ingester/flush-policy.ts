@@ -4,11 +4,12 @@
  */
 
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
-import { NS_PER_MS } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Instance } from "./instance.ts";
 import type { IngesterSettings } from "./settings.ts";
 import type { FlushReason, MemChunk, Stream } from "./stream.ts";
+
+const STREAMS_PER_STEP = 256;
 
 export interface FlushPolicyDeps {
   readonly settings: IngesterSettings;
@@ -26,13 +27,14 @@ export function flushReason(
   { settings, clock }: FlushPolicyDeps,
   chunk: MemChunk,
   force: boolean,
+  nowMs = clock.ticksMs(),
 ): FlushReason | undefined {
   if (chunk.flushedMs !== undefined || chunk.builder.rows === 0) return undefined;
   if (force) return "forced";
   if (chunk.closed) return chunk.closeReason ?? "full";
-  if (clock.ticksMs() - chunk.lastUpdatedMs > settings.chunkIdlePeriodMs) return "idle";
+  if (nowMs - chunk.lastUpdatedMs > settings.chunkIdlePeriodMs) return "idle";
   const { minTime, maxTime } = chunk.builder.bounds();
-  if (maxTime - minTime > BigInt(settings.maxChunkAgeMs) * NS_PER_MS) return "max_age";
+  if (Number(maxTime - minTime) > settings.maxChunkAgeMs * 1e6) return "max_age";
   return undefined;
 }
 
@@ -50,12 +52,14 @@ export async function findStreamsToFlush(
   }: { force: boolean; pacer: Pacer; onEmptyStream: (stream: DueStream) => void },
 ): Promise<DueStream[]> {
   const due: (DueStream & { sinceMs: number })[] = [];
+  const nowMs = deps.clock.ticksMs();
+  let visited = 0;
   for (const instance of instances) {
     for (const stream of instance.streams()) {
       if (stream.chunks.length === 0) onEmptyStream({ instance, stream });
-      const chunk = stream.chunks.find((candidate) => flushReason(deps, candidate, force));
+      const chunk = stream.chunks.find((candidate) => flushReason(deps, candidate, force, nowMs));
       if (chunk !== undefined) due.push({ instance, stream, sinceMs: chunk.lastUpdatedMs });
-      await pacer.step();
+      if (++visited % STREAMS_PER_STEP === 0) await pacer.step();
     }
   }
   return due.sort((a, b) => a.sinceMs - b.sinceMs);

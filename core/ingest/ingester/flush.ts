@@ -20,6 +20,7 @@ import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
+import type { ChunkBuilder } from "../../storage/chunk/builder.ts";
 import { encodeObject } from "../../storage/chunk/object.ts";
 import { extractLines } from "../../storage/segment/extract-lines.ts";
 import { roundToKb } from "../../storage/store/index/estimate-volume.ts";
@@ -291,7 +292,7 @@ export class Flusher {
       // New entries go to a new chunk from now on, even if this upload fails.
       chunk.closed = true;
       const { generation } = this.#deps.sink;
-      const { ref, bytes, encodeMs } = await putChunk(
+      const { ref, bytes, encodeMs, builder } = await putChunk(
         { instance, stream, chunk },
         this.#deps.sink,
         clock,
@@ -302,7 +303,6 @@ export class Flusher {
       this.#unindexed.push({ instance, stream, chunk, generation });
       this.#unindexedBytes += bytes;
       if (this.sharing !== undefined) this.sharing.uploadCount++;
-      const { builder } = chunk;
       const nowMs = clock.nowMs();
       recordFlushMetrics(meter, { tenant, reason: reason!, builder, bytes, encodeMs, nowMs });
     }
@@ -395,6 +395,7 @@ export interface PutChunkResult {
   readonly ref: ChunkRef;
   readonly bytes: number;
   readonly encodeMs: number;
+  readonly builder: ChunkBuilder;
 }
 
 /** Encodes an in-memory chunk and uploads it, yielding between steps. */
@@ -405,10 +406,9 @@ async function putChunk(
 ): Promise<PutChunkResult> {
   const { tenant } = instance;
   const { fingerprint, labels } = stream;
-  const { builder } = chunk;
   const startMs = clock.ticksMs();
   const pacer = new Pacer(clock, undefined, "flush");
-  const chunkBytes = await builder.close(() => pacer.step());
+  const { bytes: chunkBytes, stored: builder } = await chunk.builder.encode(() => pacer.step());
   await pacer.step();
   const { minTime, maxTime } = builder.bounds();
   const fromMs = nsToMs(minTime);
@@ -435,7 +435,7 @@ async function putChunk(
   await sink.put({ tenant, labels, fingerprint, ref, object, parsed });
   const bytes = object.length;
   release(object);
-  return { ref, bytes, encodeMs };
+  return { ref, bytes, encodeMs, builder };
 }
 
 export interface ReleaseOptions {
@@ -476,7 +476,7 @@ class RetainedChunks {
       stream.removeChunk(chunk);
       // Releasing the blocks is safe. New queries cannot find the chunk, and the buffer of a block
       // is not reused while a running query holds it.
-      for (const block of chunk.builder.blocks) block.release();
+      chunk.builder.release();
       stream.summary = undefined;
       if (stream.chunks.length === 0) onEmptyStream(retained);
       await pacer.step();

@@ -21,6 +21,7 @@ import { createPartialResultRegion } from "../../query/engine/scan/partial-resul
 import type { ScopeDeps } from "../../query/engine/scope.ts";
 import { EPOCH, push, SECOND } from "../../server/routes/testing/storage-layouts.ts";
 import { SimClock } from "../../sim/clock.ts";
+import { SimDisk } from "../../sim/disk.ts";
 import { Random } from "../../sim/random.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
 import { times } from "../../storage/segment/testing/random-text.ts";
@@ -29,6 +30,7 @@ import { joinSources } from "../../storage/store/merged-source.ts";
 import { Ingester } from "./ingester.ts";
 import { DEFAULT_INGESTER } from "./settings.ts";
 import { IngesterSource } from "./source.ts";
+import { SpillFiles } from "./spill-files.ts";
 
 /** Longer than any wait of the index. */
 const LONG_WAIT_MS = 61_000;
@@ -85,6 +87,20 @@ class Testbed {
     ...this.#deps,
     indexMemory: new MemoryBudget().holder("live_segments"),
   });
+  readonly disk = new SimDisk();
+
+  constructor() {
+    this.#indexing.useSpillFiles(new SpillFiles(this.disk, this.#deps));
+  }
+
+  async spillText(): Promise<void> {
+    await this.#indexing.memory.relieve(0);
+  }
+
+  async spillIndex(): Promise<void> {
+    this.#indexing.deps.indexMemory!.evict(1);
+    await this.#indexing.liveIndex!.update();
+  }
 
   async push(entries: ReturnType<typeof createEntry>[]): Promise<void> {
     for (const ingester of [this.#plain, this.#indexing]) await push(ingester, entries, {});
@@ -179,6 +195,8 @@ test("results equal those from text, for streams of all sizes with late and new 
         times(25, () => createEntry(drawPod(), drawTime(now - 12, now), random.pick(IDS))),
       );
       if (random.chance(0.7)) await testbed.index();
+      if (random.chance(0.4)) await testbed.spillText();
+      if (random.chance(0.4)) await testbed.spillIndex();
       for (const query of QUERIES) {
         testbed.view = random.pick(VIEWS);
         const stats = await testbed.compare(
@@ -191,4 +209,16 @@ test("results equal those from text, for streams of all sizes with late and new 
     }
   }
   assert.ok(indexedLines > 500, `${indexedLines} lines came from the index`);
+});
+
+test("queries read the text if a file of the index is gone", async () => {
+  const testbed = new Testbed();
+  await testbed.push(times(40, (n) => createEntry(n % 5, EPOCH + BigInt(n) * SECOND, IDS[n % 4]!)));
+  await testbed.index();
+  await testbed.spillIndex();
+  await testbed.disk.remove("spill/0.tmp");
+  for (const query of QUERIES) {
+    const stats = await testbed.compare(query, EPOCH + 10n * SECOND, EPOCH + 30n * SECOND);
+    if (query === COUNT_QUERY) assert.equal(stats.indexedLines, 0);
+  }
 });

@@ -7,6 +7,7 @@
  * index file are in the store.
  */
 
+import type { MemoryCache } from "../../lib/cache/cache.ts";
 import { MemoryBudget, type MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { Unavailable } from "../../model/errors.ts";
@@ -39,6 +40,7 @@ import {
 } from "./push.ts";
 import { type ObserveRows, observeAcceptedRows } from "./row-observer.ts";
 import type { IngesterSettings } from "./settings.ts";
+import type { SpillFiles } from "./spill-files.ts";
 import type { StoreHealthDeps } from "./store-health.ts";
 import type { Stream } from "./stream.ts";
 import { StreamRates } from "./stream-rates.ts";
@@ -55,6 +57,8 @@ export interface IngesterDeps {
   readonly meter: Meter;
   /** The memory for the index of recent lines. Without it, queries read them as text. */
   readonly indexMemory?: MemoryHolder | undefined;
+  /** Caches what queries read of the index on the disk. */
+  readonly cache?: MemoryCache;
   /** The memory budget of the process. Without it, memory is unlimited. */
   readonly memoryBudget?: MemoryBudget;
   readonly probeStore?: NonNullable<StoreHealthDeps["probeStore"]>;
@@ -114,6 +118,20 @@ export class Ingester implements Pusher {
   /** Starts writing pushes to the WAL. Call it after the replay. */
   useWal(wal: WalWriter): void {
     this.#wal = wal;
+  }
+
+  /** Lets the text and the index of unflushed lines move to the local disk. */
+  useSpillFiles(spillFiles: SpillFiles): void {
+    this.memory.useSpillFiles(spillFiles);
+    this.liveIndex?.useSpillFiles(spillFiles);
+  }
+
+  /** Has the tenant's lines that are stored by now removed from the spill files, in the background. */
+  purgeStoredLines(tenant: Tenant): void {
+    const instance = this.find(tenant);
+    if (instance === undefined) return;
+    this.memory.purgeStoredLines();
+    this.liveIndex?.purgeStoredLines(instance);
   }
 
   /** Registers the callback for an early flush of full chunks. It need not flush them all. */

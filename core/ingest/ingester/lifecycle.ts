@@ -31,6 +31,8 @@ interface StopOptions {
 }
 
 const FLUSH_RETRY_MS = 2000;
+/** A sweep is urgent if the waiting chunks on the disk would fill this fraction of their memory. */
+const BEHIND_FRACTION = 1 / 4;
 
 export class IngesterLifecycle {
   readonly flusher: Flusher;
@@ -69,8 +71,8 @@ export class IngesterLifecycle {
     this.replayed = new Promise((resolve) => {
       this.#setReplayed = resolve;
     });
-    this.#spillFiles = disk && new SpillFiles(disk, this.#deps.clock);
-    if (this.#spillFiles !== undefined) ingester.memory.useSpillFiles(this.#spillFiles);
+    this.#spillFiles = disk && new SpillFiles(disk, this.#deps);
+    if (this.#spillFiles !== undefined) ingester.useSpillFiles(this.#spillFiles);
     this.#storeHealth = new StoreHealth(sink, this.#deps);
     this.flusher = ingester.createFlusher(this.#storeHealth, () => this.#checkpointAfterIndex());
     ingester.rejectPushes("Ingester is starting: the WAL is being replayed");
@@ -188,6 +190,7 @@ export class IngesterLifecycle {
     } finally {
       await this.#diskMonitor?.idle;
       await this.#ingester.memory.idle;
+      await this.#ingester.liveIndex?.idle;
       await this.#checkpointing;
       await this.#wal?.close();
       this.#phase = { name: "stopped" };
@@ -231,6 +234,10 @@ export class IngesterLifecycle {
       disk,
       wal: this.#wal,
       checkpoint: () => this.#checkpoint(),
+      measureSpill: () => ({
+        fileBytes: this.#spillFiles?.bytes ?? 0,
+        checkpointBytes: this.#ingester.memory.openDiskBytes,
+      }),
     });
   }
 
@@ -274,9 +281,10 @@ export class IngesterLifecycle {
 
   /** The periodic sweep. It also catches up on what an outage of the store has left undone. */
   async #sweep(): Promise<void> {
-    const hasSpilled = this.#ingester.memory.measure().spilledBytes > 0;
+    const { memory } = this.#ingester;
+    const isBehind = memory.spilledBytes > BEHIND_FRACTION * memory.holder.maxBytes;
     const uploadIndex =
-      hasSpilled || this.#isCheckpointPostponed || this.#storeHealth.hasFailedUpload;
+      isBehind || this.#isCheckpointPostponed || this.#storeHealth.hasFailedUpload;
     await this.flusher.sweep({ uploadIndex, isUrgent: uploadIndex, signal: this.#stop.signal });
     if (this.#isCheckpointPostponed) await this.#checkpointUnlessBehind();
   }
@@ -293,9 +301,12 @@ export class IngesterLifecycle {
     // The remaining space is kept for the spill and the checkpoint that a restart needs.
     ingester.isDiskFull =
       isNearlyFull && (this.#storeHealth.outageMs > 0 || isBacklogTooLarge(ingester));
-    await this.#spillFiles?.removeUnused(ingester.instances().chunks(), {
-      skipGracePeriod: isNearlyFull || this.#wal?.failing === true,
-    });
+    const needsSpace = isNearlyFull || this.#wal?.failing === true;
+    if (needsSpace) {
+      ingester.memory.reclaimSoon();
+      ingester.liveIndex?.leaveDisk();
+    }
+    await this.#spillFiles?.removeRetired({ skipGracePeriod: needsSpace });
   }
 
   async #checkpointUnlessBehind(): Promise<void> {

@@ -52,7 +52,10 @@ class Testbed {
   readonly ingester: Ingester;
   readonly flushed: SegmentInput[] = [];
 
-  constructor(settings: Partial<IngesterSettings> = {}) {
+  readonly disk = new SimDisk();
+  readonly spillFiles = new SpillFiles(this.disk, { clock: this.clock, meter: NOOP_METER });
+
+  constructor(settings: Partial<IngesterSettings> = {}, { spillsIndex = false } = {}) {
     this.ingester = new Ingester({
       clock: this.clock,
       codecs: portableCodecs,
@@ -67,7 +70,7 @@ class Testbed {
       settings: { ...DEFAULT_INGESTER, chunkEncoding: "snappy", ...settings },
       indexMemory: this.memory,
     });
-    this.ingester.memory.useSpillFiles(new SpillFiles(new SimDisk(), this.clock));
+    (spillsIndex ? this.ingester : this.ingester.memory).useSpillFiles(this.spillFiles);
   }
 
   push(app: string, entries: readonly TestEntry[]): Promise<void> {
@@ -91,7 +94,7 @@ class Testbed {
     return this.ingester.createFlusher(sink).sweep({ force });
   }
 
-  /** Closes all chunks and moves them to the disk. */
+  /** Moves the lines of all chunks to the disk. */
   spill(): Promise<void> {
     return this.ingester.memory.relieve(0);
   }
@@ -103,9 +106,22 @@ class Testbed {
     push.close();
   }
 
-  async spans(): Promise<MemorySpan[]> {
+  /** Moves the text and the index to the disk. */
+  async spillAll(): Promise<void> {
+    this.squeezeMemory(0);
+    await this.ingester.liveIndex!.update();
+    await this.spill();
+  }
+
+  async readFiles(): Promise<string> {
+    await this.spillFiles.removeRetired({ skipGracePeriod: true });
+    const read = async (name: string) => fromUtf8(await this.disk.read(`spill/${name}`, 0, 1e7));
+    return (await Promise.all((await this.disk.list("spill")).map(read))).join();
+  }
+
+  async spans(hints = {}): Promise<MemorySpan[]> {
     const select = { tenant: SINGLE_TENANT, matchers: [], from: 0n, through: 2n * START };
-    const streams = await new IngesterSource(this.ingester).streams(select);
+    const streams = await new IngesterSource(this.ingester).streams(select, hints);
     return streams.flatMap(({ spans }) => spans as MemorySpan[]);
   }
 
@@ -170,14 +186,18 @@ async function checkFlushed(inputs: SegmentInput[]): Promise<void> {
 }
 
 test("the index equals the text while pushes, spills, flushes and evictions interrupt it", async () => {
-  for (let seed = 0; seed < rounds(4); seed++) {
+  for (let seed = 0; seed < 2 * rounds(4); seed++) {
+    const spillsIndex = seed % 2 === 1;
     const random = new Random(seed);
-    const testbed = new Testbed({
-      chunkBlockSize: 200,
-      chunkTargetSize: 3000,
-      // Every flush then uploads the index and releases its chunks.
-      indexUploadBytes: 1,
-    });
+    const testbed = new Testbed(
+      {
+        chunkBlockSize: 200,
+        chunkTargetSize: 3000,
+        // Every flush then uploads the index and releases its chunks.
+        indexUploadBytes: 1,
+      },
+      { spillsIndex },
+    );
     let newest = 100;
     const pushRandomEntries = () => {
       // Numbers below the newest are late entries or duplicates.
@@ -196,7 +216,7 @@ test("the index equals the text while pushes, spills, flushes and evictions inte
       // This lets the background work advance to a random point before it is interrupted.
       await settle(random.int(0, 60));
       await pushRandomEntries();
-      if (random.chance(0.05)) testbed.squeezeMemory(random.int(0, 30_000));
+      if (random.chance(spillsIndex ? 0.2 : 0.05)) testbed.squeezeMemory(random.int(0, 30_000));
       if (random.chance(0.1)) await testbed.flush({ force: random.chance(0.2) });
       await indexing;
       await spilling;
@@ -206,7 +226,10 @@ test("the index equals the text while pushes, spills, flushes and evictions inte
     assert.ok(coveredRows > 3000, `seed ${seed} covered ${coveredRows} rows`);
     await testbed.flush({ force: true });
     assert.equal(testbed.memory.usedBytes, 0);
-    await checkFlushed(testbed.flushed);
+    if (!spillsIndex) await checkFlushed(testbed.flushed);
+    await testbed.clock.advance(LONG_WAIT_MS);
+    await testbed.spill();
+    assert.equal(await testbed.readFiles(), "");
   }
 });
 
@@ -327,4 +350,61 @@ test("a tenant with few new lines is not indexed until it is queried", async () 
   assert.equal(await testbed.coveredRows(), 0);
   await testbed.ingester.liveIndex!.update();
   assert.equal(await testbed.coveredRows(), 10);
+});
+
+test("with a disk, the index gives way to other holders without losing lines", async () => {
+  const testbed = new Testbed({}, { spillsIndex: true });
+  await testbed.push("a", times(5000, entry));
+  await testbed.index();
+  const residentBytes = testbed.memory.usedBytes;
+  await testbed.spillAll();
+  assert.ok(testbed.memory.usedBytes < residentBytes / 10);
+  assert.equal(await testbed.coveredRows(), 5000);
+  await checkSpan((await testbed.spans())[0]!, new Random(1));
+});
+
+test("a broad query waits for a cut, which may run beside a merge and late lines", async () => {
+  const testbed = new Testbed({}, { spillsIndex: true });
+  const random = new Random(1);
+  const apps = times(520, (index) => `app-${index}`);
+  for (let round = 1; round <= 6; round++) {
+    if (round === 3) await testbed.spillAll();
+    const merging = testbed.ingester.liveIndex!.update();
+    for (const app of apps) {
+      // The first entry is older than some that are indexed.
+      const late = app === apps[round] ? [entry(round)] : [];
+      await testbed.push(app, [...late, entry(100 * round)]);
+    }
+    const spans = await testbed.spans({ allowsRuns: true });
+    assert.ok(spans.filter(({ indexed }) => indexed?.hasTail ?? true).length < 256);
+    await merging;
+    for (const span of (await testbed.spans()).slice(0, 10)) await checkSpan(span, random);
+    await testbed.clock.advance(1000);
+  }
+});
+
+test("a purge takes stored lines out of the files that they share with open chunks", async () => {
+  const testbed = new Testbed(
+    { chunkEncoding: "none", indexUploadBytes: 1 },
+    { spillsIndex: true },
+  );
+  await testbed.push("deleted", [{ ...entry(0), line: "n=topsecret" }]);
+  await testbed.push("kept", times(100, entry));
+  await testbed.index();
+  await testbed.spillAll();
+  const [deleted] = testbed.ingester.instances().chunks();
+  deleted!.closed = true;
+  await testbed.flush({ force: false });
+  const readFilesLater = async () => {
+    for (let round = 0; round < 2; round++) {
+      await testbed.index();
+      await testbed.spillAll();
+    }
+    return await testbed.readFiles();
+  };
+  assert.match(await readFilesLater(), /topsecret/);
+  testbed.ingester.purgeStoredLines(SINGLE_TENANT);
+  assert.doesNotMatch(await readFilesLater(), /topsecret/);
+  assert.equal(await testbed.coveredRows(), 100);
+  await checkSpan((await testbed.spans())[0]!, new Random(1));
 });

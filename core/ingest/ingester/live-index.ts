@@ -5,24 +5,29 @@
  * index segments; live-segments.ts does that work.
  *
  * The index affects only speed, because queries scan whatever it does not cover. It is therefore
- * never saved, and is freed when memory is short. Of a stream's replicas, only the owner and those
+ * rebuilt after a restart, and freed when memory or disk space is short. Of a stream's replicas, only the owner and those
  * that answer queries in its place index it.
  */
 
+import type { MemoryCache } from "../../lib/cache/cache.ts";
 import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
+import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import { MemoryExhausted } from "../../model/errors.ts";
 import { getOrInsert, groupBy } from "../../model/maps.ts";
 import type { PushStream } from "../../model/push.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { nsToMs } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
+import type { Select } from "../../ports/log-source.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
-import { ChunkCoverage, WEEK_MS } from "./chunk-coverage.ts";
+import { ChunkCoverage, countCoveredRows, WEEK_MS } from "./chunk-coverage.ts";
 import type { Instance } from "./instance.ts";
 import { LiveSegments, type UncoveredChunk } from "./live-segments.ts";
+import { SegmentStorage } from "./segment-storage.ts";
 import type { IngesterSettings } from "./settings.ts";
+import type { SpillFiles } from "./spill-files.ts";
 import type { MemChunk, Stream } from "./stream.ts";
 
 /** How often `LiveIndex.update` should be called. */
@@ -35,6 +40,17 @@ const QUERIED_CUT_INTERVAL_MS = 2000;
 const CUT_INTERVAL_MS = 15_000;
 /** This many new rows are cut without waiting for the interval. */
 const CUT_ROWS = 4096;
+/**
+ * A cut also pays for each chunk. A tenant with this many streams therefore waits until a segment is
+ * nearly full, unless a query would otherwise read the text of as many chunks.
+ */
+const MANY_STREAMS = 512;
+const MANY_STREAMS_CUT_ROWS = 28_000;
+const MANY_TAILS = 256;
+const SHORT_TAIL_ROWS = 64;
+const SAMPLED_STREAMS = 128;
+/** A query waits for a cut only until that has run for this long. */
+const MAX_CUT_WAIT_MS = 10_000;
 /**
  * Fewer new rows than this are quick to read as text, and the fixed cost of a segment would exceed
  * that of its rows. Unless the tenant is queried, they wait longer.
@@ -49,6 +65,7 @@ const BULK_ROWS = 8192;
 const BULK_CUT_INTERVAL_MS = 60_000;
 /** After memory ran short, nothing is built for this long, since it might be evicted at once. */
 const MEMORY_BACKOFF_MS = 30_000;
+const STREAMS_PER_STEP = 256;
 const NO_CHUNKS: readonly MemChunk[] = [];
 
 export interface LiveIndexDeps {
@@ -57,6 +74,7 @@ export interface LiveIndexDeps {
   readonly instances: Iterable<Instance>;
   readonly isOwner: (tenant: Tenant, stream: Stream) => boolean;
   readonly memory: MemoryHolder;
+  readonly cache?: MemoryCache;
   readonly logger: Logger;
   readonly meter: Meter;
 }
@@ -73,16 +91,86 @@ interface TenantState {
   hasBacklog: boolean;
   lastCutMs: number;
   lastQueryMs: number;
+  /** The running cut, which never rejects. */
+  cutting: Promise<void> | undefined;
+  cutPacer?: Pacer;
 }
 
 export class LiveIndex {
   readonly #deps: LiveIndexDeps;
   readonly #tenants = new Map<Instance, TenantState>();
+  readonly #storage: SegmentStorage;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
+  #mergesPausedUntilMs = Number.NEGATIVE_INFINITY;
+  /** That of the last `update`. It also ends the cuts that queries start. */
+  #signal: AbortSignal | undefined;
 
   constructor(deps: LiveIndexDeps) {
     this.#deps = deps;
+    this.#storage = new SegmentStorage(deps);
     deps.memory.onReclaim((bytes) => this.#evict(bytes));
+  }
+
+  useSpillFiles(spillFiles: SpillFiles): void {
+    this.#storage.spillFiles = spillFiles;
+  }
+
+  /** Resolves when the cuts that are running now have ended. */
+  get idle(): Promise<unknown> {
+    return Promise.all(Array.from(this.#tenants.values(), ({ cutting }) => cutting));
+  }
+
+  /** Gives up the disk space of the index. */
+  leaveDisk(): void {
+    this.#storage.leaveDisk();
+    for (const tenant of this.#tenants.values()) tenant.hasBacklog = true;
+  }
+
+  /** Has the words of a tenant's lines that are stored by now removed from the index. */
+  purgeStoredLines(instance: Instance): void {
+    for (const stream of instance.streams()) {
+      for (const chunk of stream.chunks) {
+        if (!chunk.indexed) continue;
+        // A released coverage keeps the chunk from being indexed again.
+        chunk.coverage ??= new ChunkCoverage(stream, 0n);
+        chunk.coverage.release();
+      }
+    }
+    for (const segments of this.#getTenant(instance).segmentsByWeek.values()) segments.purge();
+  }
+
+  /**
+   * Waits for a cut if many of a query's streams have a few unindexed lines in its range. The panels
+   * of a dashboard then share that cut, which costs less than reading those lines even once.
+   */
+  async catchUp(instance: Instance, streams: readonly Stream[], select: Select): Promise<void> {
+    if (instance.streamCount < MANY_STREAMS) return;
+    const { clock } = this.#deps;
+    const tenant = this.#getTenant(instance);
+    // A running cut may lack the newest lines.
+    for (let cuts = tenant.cutting === undefined ? 1 : 2; cuts > 0; cuts--) {
+      if (tenant.cutting === undefined && tenant.rowsSinceCut < MANY_TAILS) return;
+      if (this.#estimateShortTails(instance, streams, nsToMs(select.through)) < MANY_TAILS) return;
+      const cutting = this.#cut(instance);
+      const ms = tenant.lastCutMs + MAX_CUT_WAIT_MS - clock.ticksMs();
+      if (ms <= 0) return;
+      tenant.cutPacer?.switchTo("query");
+      await waitAtMost({ clock, ms, signal: select.signal }, cutting);
+    }
+  }
+
+  #estimateShortTails(instance: Instance, streams: readonly Stream[], throughMs: number): number {
+    const step = Math.ceil(streams.length / SAMPLED_STREAMS);
+    let tails = 0;
+    for (let index = 0; index < streams.length; index += step) {
+      const chunk = streams[index]!.chunks.at(-1);
+      if (!chunk?.builder.rows || !this.#answersFor(instance, streams[index]!)) continue;
+      const { builder, coverage } = chunk;
+      const startMs = coverage?.tailStartMs ?? nsToMs(builder.bounds().minTime);
+      const rows = builder.rows - countCoveredRows(coverage?.runs ?? []);
+      if (startMs <= throughMs && rows <= SHORT_TAIL_ROWS) tails += step;
+    }
+    return tails;
   }
 
   notePush(instance: Instance, streams: readonly PushStream[]): void {
@@ -98,49 +186,87 @@ export class LiveIndex {
 
   /** Runs the cuts and merges that are due, until `signal` aborts. Calls must not overlap. */
   async update(signal?: AbortSignal): Promise<void> {
-    const { instances, clock, logger } = this.#deps;
-    const pacer = new Pacer(clock, signal, "flush");
-    for (const instance of instances) {
-      if (signal?.aborted || clock.ticksMs() < this.#pausedUntilMs) break;
-      try {
-        await this.#updateTenant(instance, pacer);
-      } catch (err) {
-        if (err instanceof MemoryExhausted) this.#backOff();
-        else if (!signal?.aborted)
-          logger.log("warn", "failed to index recent lines", { user: instance.tenant, err });
-      }
+    this.#signal = signal;
+    for (const instance of this.#deps.instances) {
+      const tenant = this.#getTenant(instance);
+      tenant.isBulkLoading = tenant.rowsSinceUpdate > BULK_ROWS;
+      tenant.rowsSinceUpdate = 0;
+      // Merging comes first, because it may free the memory that the cut needs.
+      await this.#merge(instance, tenant);
+      if (this.#isCutDue(instance, tenant)) await this.#cut(instance);
     }
+    await this.#storage.spillExcess();
     this.#reportMetrics();
   }
 
-  async #updateTenant(instance: Instance, pacer: Pacer): Promise<void> {
-    const { clock, memory, meter } = this.#deps;
-    const tenant = this.#getTenant(instance);
-    tenant.isBulkLoading = tenant.rowsSinceUpdate > BULK_ROWS;
-    tenant.rowsSinceUpdate = 0;
-    // Merging comes first, because it may free the memory that the cut needs.
-    for (const [week, segments] of tenant.segmentsByWeek) {
-      const merges = await segments.merge(pacer);
-      if (merges > 0) meter.count("lokits_live_segment_merges_total", merges);
-      if (segments.list.length === 0) tenant.segmentsByWeek.delete(week);
-    }
-    if (!this.#isCutDue(tenant)) return;
-    tenant.rowsSinceCut = 0;
-    tenant.lastCutMs = clock.ticksMs();
-    const uncovered = await this.#findChunksToCut(instance, pacer);
-    for (const [week, chunks] of groupBy(uncovered, ({ coverage }) => coverage.week)) {
-      const segments = getOrInsert(tenant.segmentsByWeek, week, () => new LiveSegments(memory));
-      await segments.cut(chunks, pacer);
+  get #isPaused(): boolean {
+    return this.#signal?.aborted || this.#deps.clock.ticksMs() < this.#pausedUntilMs;
+  }
+
+  async #merge(instance: Instance, tenant: TenantState): Promise<void> {
+    const { clock, meter } = this.#deps;
+    if (this.#isPaused || clock.ticksMs() < this.#mergesPausedUntilMs) return;
+    const pacer = new Pacer(clock, this.#signal, "flush");
+    const runDueCuts = async () => {
+      for (const [other, state] of this.#tenants)
+        if (this.#isCutDue(other, state)) await this.#cut(other);
+      this.#reportMetrics();
+    };
+    try {
+      for (const [week, segments] of tenant.segmentsByWeek) {
+        const merges = await segments.merge(pacer, runDueCuts);
+        if (merges > 0) meter.count("lokits_live_segment_merges_total", merges);
+        if (segments.list.length === 0 && !tenant.cutting) tenant.segmentsByWeek.delete(week);
+      }
+    } catch (err) {
+      tenant.hasBacklog = true;
+      this.#storage.noteShortMemory();
+      this.#mergesPausedUntilMs = clock.ticksMs() + MEMORY_BACKOFF_MS;
+      this.#logFailure(instance, err);
     }
   }
 
-  #isCutDue(tenant: TenantState): boolean {
+  /** Starts a cut, or joins the running one. */
+  #cut(instance: Instance): Promise<void> {
+    const tenant = this.#getTenant(instance);
+    tenant.cutting ??= this.#runCut(instance, tenant)
+      .catch((err) => {
+        if (err instanceof MemoryExhausted) this.#backOff();
+        this.#logFailure(instance, err);
+      })
+      .finally(() => {
+        tenant.cutting = undefined;
+      });
+    return tenant.cutting;
+  }
+
+  async #runCut(instance: Instance, tenant: TenantState): Promise<void> {
+    if (this.#isPaused) return;
+    const { clock } = this.#deps;
+    const pacer = new Pacer(clock, this.#signal, "flush");
+    tenant.cutPacer = pacer;
+    tenant.rowsSinceCut = 0;
+    tenant.lastCutMs = clock.ticksMs();
+    const uncovered = await this.#findChunksToCut(instance, pacer);
+    const createSegments = () => new LiveSegments(this.#storage);
+    for (const [week, chunks] of groupBy(uncovered, ({ coverage }) => coverage.week))
+      await getOrInsert(tenant.segmentsByWeek, week, createSegments).cut(chunks, pacer);
+  }
+
+  #logFailure({ tenant }: Instance, err: unknown): void {
+    if (err instanceof MemoryExhausted || this.#signal?.aborted) return;
+    this.#deps.logger.log("warn", "failed to index recent lines", { user: tenant, err });
+  }
+
+  #isCutDue({ streamCount }: Instance, tenant: TenantState): boolean {
     if (tenant.rowsSinceCut === 0 && !tenant.hasBacklog) return false;
     const waitedMs = this.#deps.clock.ticksMs() - tenant.lastCutMs;
     const isQueried = this.#isQueried(tenant);
     if (!isQueried && tenant.isBulkLoading) return waitedMs >= BULK_CUT_INTERVAL_MS;
     const isQuiet = tenant.rowsSinceCut > 0 && tenant.rowsSinceCut < QUIET_ROWS;
     if (!isQueried && isQuiet) return waitedMs >= QUIET_CUT_INTERVAL_MS;
+    if (streamCount >= MANY_STREAMS)
+      return tenant.rowsSinceCut >= MANY_STREAMS_CUT_ROWS || waitedMs >= CUT_INTERVAL_MS;
     const intervalMs = isQueried ? QUERIED_CUT_INTERVAL_MS : CUT_INTERVAL_MS;
     return tenant.rowsSinceCut >= CUT_ROWS || waitedMs >= intervalMs;
   }
@@ -154,6 +280,7 @@ export class LiveIndex {
     const nowMs = this.#deps.clock.ticksMs();
     const chunks: UncoveredChunk[] = [];
     tenant.hasBacklog = false;
+    let visited = 0;
     for (const stream of instance.streams()) {
       // The chunks of other owners are not looked at, but this replica may become their owner.
       const isAnswered = this.#answersFor(instance, stream);
@@ -167,8 +294,7 @@ export class LiveIndex {
         if (nowMs >= chunk.coverage.pausedUntilMs)
           chunks.push({ builder: chunk.builder, coverage: chunk.coverage });
       }
-      const pause = pacer.step();
-      if (pause !== undefined) await pause;
+      if (++visited % STREAMS_PER_STEP === 0) await pacer.step();
     }
     return chunks;
   }
@@ -196,7 +322,9 @@ export class LiveIndex {
   /** Frees segments, first those of the tenants that were queried least recently. */
   #evict(bytes: number): void {
     const { memory } = this.#deps;
-    const targetBytes = memory.usedBytes - bytes;
+    this.#storage.noteShortMemory();
+    const targetBytes = Math.max(memory.usedBytes - bytes, this.#storage.protectedBytes);
+    if (memory.usedBytes <= targetBytes) return;
     for (const tenant of [...this.#tenants.values()].sort(byLastQuery)) {
       tenant.hasBacklog = true;
       for (const segments of tenant.segmentsByWeek.values())
@@ -217,6 +345,7 @@ export class LiveIndex {
       isBulkLoading: false,
       // The tenant's first lines may have come from a WAL replay.
       hasBacklog: true,
+      cutting: undefined,
       // Both times are backdated, so that a new tenant has already waited one interval and does not
       // count as queried.
       lastCutMs: this.#deps.clock.ticksMs() - CUT_INTERVAL_MS,

@@ -8,15 +8,16 @@ import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
 import { SimClock } from "../../sim/clock.ts";
-import { ChunkBuilder } from "../../storage/chunk/builder.ts";
+import { UnflushedChunk } from "../../storage/chunk/unflushed-chunk.ts";
 import { ChunkCoverage } from "./chunk-coverage.ts";
 import { LiveSegments } from "./live-segments.ts";
+import { SegmentStorage } from "./segment-storage.ts";
 import { Stream } from "./stream.ts";
 
 const TIME = 1_700_000_000_000_000_000n;
 
-test("indexing a spilled chunk reads its block and its symbols once each", async () => {
-  const builder = new ChunkBuilder({
+test("indexing a spilled chunk reads its part once", async () => {
+  const builder = new UnflushedChunk({
     format: 4,
     encoding: ENCODINGS.snappy,
     codecs: portableCodecs,
@@ -24,21 +25,23 @@ test("indexing a spilled chunk reads its block and its symbols once each", async
     targetSize: 1 << 20,
   });
   builder.append(rowsToBlock([[TIME, "line"]]), 0);
-  await builder.seal();
+  await builder.freeze();
+  const [part] = builder.parts!.list;
+  const bytes = await part!.read();
   let reads = 0;
-  const commitSpill = builder.prepareSpill((bytes) => ({
-    async read() {
-      reads++;
-      return bytes.slice();
-    },
-  }));
-  commitSpill();
+  const read = async () => {
+    reads++;
+    return bytes.slice();
+  };
+  part!.moveTo({ read, createDamageError: assert.fail }, 0);
 
   const stream = new Stream({ labels: createLabels({}), labelText: "{}", fingerprint: 1n });
   const coverage = new ChunkCoverage(stream, TIME);
-  const segments = new LiveSegments(new MemoryBudget().holder("live_segments"));
-  await segments.cut([{ builder, coverage }], new Pacer(new SimClock(TIME, 0)));
+  const clock = new SimClock(TIME, 0);
+  const memory = new MemoryBudget().holder("live_segments");
+  const segments = new LiveSegments(new SegmentStorage({ memory, clock }));
+  await segments.cut([{ builder, coverage }], new Pacer(clock));
 
   assert.equal(coverage.runs[0]?.rows, 1);
-  assert.equal(reads, 2);
+  assert.equal(reads, 1);
 });

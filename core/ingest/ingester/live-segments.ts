@@ -4,36 +4,38 @@
  * from the entries that are not indexed yet (each chunk's tail), `merge` combines small segments,
  * and `evictNewest` frees memory. live-index.ts decides when to call them.
  *
- * Cuts and merges must not overlap each other, but they yield to pushes, flushes and evictions.
+ * One cut and one merge may run at a time, and they yield to pushes, flushes and evictions.
  * Whatever those invalidate in the meantime is left out of the finished segment's runs.
  */
 
 import { BufferLease } from "../../lib/bytes/buffer-pool.ts";
 import { release } from "../../lib/bytes/release.ts";
-import { compareText } from "../../lib/bytes/text.ts";
-import type { MemoryHolder, MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
+import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
-import { lineBytes } from "../../model/block.ts";
-import { getOrInsert } from "../../model/maps.ts";
+import { lineBytes, sumRows } from "../../model/block.ts";
+import { MemoryExhausted } from "../../model/errors.ts";
+import { getOrInsert, groupBy } from "../../model/maps.ts";
 import { nsToMsCeil } from "../../model/time.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
-import type { ChunkBuilder } from "../../storage/chunk/builder.ts";
 import { computeTimeBounds, groupOverlappingBlocks } from "../../storage/chunk/merge.ts";
+import type { UnflushedChunk } from "../../storage/chunk/unflushed-chunk.ts";
+import type { MemoryGroupData } from "../../storage/segment/memory-group.ts";
 import { MAX_LINE_BYTES, MemoryGroupBuilder } from "../../storage/segment/memory-group-builder.ts";
 import {
   type ChunkCoverage,
+  type Generation,
   LiveSegment,
   lastCoveredMs,
   type Run,
-  rowMs,
   startOfMs,
 } from "./chunk-coverage.ts";
 import { readMerged } from "./chunk-span.ts";
-import { chooseMerge, chooseRegrouping, isLarge } from "./merge-policy.ts";
+import { chooseMerge, chooseRegrouping, isLarge, type Merge } from "./merge-policy.ts";
+import type { SegmentStorage } from "./segment-storage.ts";
 
 /** A chunk with entries that are not indexed yet, and the record of those that are. */
 export interface UncoveredChunk {
-  readonly builder: ChunkBuilder;
+  readonly builder: UnflushedChunk;
   readonly coverage: ChunkCoverage;
 }
 
@@ -41,15 +43,23 @@ export interface UncoveredChunk {
 const MAX_OVERLAPPING_BYTES = MAX_LINE_BYTES;
 /** A builder takes about this much memory for each row, plus half the size of its line. */
 const BUILD_BYTES_PER_ROW = 128;
+/** A merge ends a segment early once it has read this much of the spilled ones. */
+const MAX_LOADED_BYTES = 40 << 20;
+/**
+ * The first regrouping gives chunks with this many rows segments of their own. Those need no further
+ * merge, and are soon unused.
+ */
+const BUSY_CHUNK_ROWS = 128;
 
 export class LiveSegments {
-  readonly #memory: MemoryReservation;
-  /** Oldest first. The runs of every chunk are in this order too. */
+  readonly #storage: SegmentStorage;
+  /** Roughly oldest first. */
   readonly #segments: LiveSegment[] = [];
-  #hasNewLargeSegment = false;
+  #mayRegroup = false;
+  #purges = 0;
 
-  constructor(memory: MemoryHolder) {
-    this.#memory = memory.createReservation();
+  constructor(storage: SegmentStorage) {
+    this.#storage = storage;
   }
 
   get list(): readonly LiveSegment[] {
@@ -58,7 +68,7 @@ export class LiveSegments {
 
   /** Indexes the tails of the chunks. Rejects with MemoryExhausted when the budget is used up. */
   async cut(chunks: readonly UncoveredChunk[], pacer: Pacer): Promise<void> {
-    const draft = new SegmentDraft(this.#memory, pacer);
+    const draft = this.#createDraft({ level: 0 }, pacer);
     try {
       for (const chunk of chunks.toSorted((a, b) => byLabels(a.coverage, b.coverage)))
         await this.#indexTail(chunk, draft);
@@ -68,30 +78,43 @@ export class LiveSegments {
     }
   }
 
-  /** Runs the merges that are due, and returns their number. Rejects like `cut`. */
-  async merge(pacer: Pacer): Promise<number> {
+  /**
+   * Runs the merges that are due, and returns their number. Rejects like `cut`. A merge may take
+   * seconds, so `betweenSegments` is awaited regularly.
+   */
+  async merge(pacer: Pacer, betweenSegments: () => Promise<void>): Promise<number> {
     // The bound ends the loop even if the rows of a merge do not fit into fewer segments.
     const maxMerges = this.#segments.length;
     for (let merges = 0; merges < maxMerges; merges++) {
-      const inputs = chooseMerge(this.#segments) ?? this.#chooseRegrouping();
-      if (inputs === undefined) return merges;
-      await this.#mergeSegments(inputs, pacer);
+      const merge = chooseMerge(this.#segments) ?? this.#chooseRegrouping();
+      if (merge === undefined) return merges;
+      if (merges > 0) await betweenSegments();
+      await this.#mergeSegments(merge, pacer, betweenSegments);
     }
     return maxMerges;
   }
 
   /** Frees the newest segment. Freeing an older one would invalidate the later runs as well. */
   evictNewest(): void {
-    // Uncovering its last run removes the segment, through its `onUnused` callback.
-    for (const [coverage, run] of this.#segments.at(-1)?.runs ?? [])
-      coverage.uncoverFrom(rowMs(run, 0));
+    this.#segments.at(-1)?.uncover();
+  }
+
+  /** Has the rows that no chunk uses any more removed by the next merges. */
+  purge(): void {
+    this.#purges++;
+    for (const segment of this.#segments)
+      segment.mustRewrite = segment.usedRows < segment.group.rows;
   }
 
   /** This check visits every run, so it is made only when its result may have changed. */
-  #chooseRegrouping(): LiveSegment[] | undefined {
-    if (!this.#hasNewLargeSegment) return undefined;
-    this.#hasNewLargeSegment = false;
-    return chooseRegrouping(this.#segments);
+  #chooseRegrouping(): Merge | undefined {
+    const merge = this.#mayRegroup ? chooseRegrouping(this.#segments) : undefined;
+    this.#mayRegroup = merge !== undefined;
+    return merge;
+  }
+
+  #createDraft(generation: Generation, pacer: Pacer): SegmentDraft {
+    return new SegmentDraft({ generation, purges: this.#purges }, this.#storage, pacer);
   }
 
   async #indexTail(chunk: UncoveredChunk, draft: SegmentDraft): Promise<void> {
@@ -111,19 +134,38 @@ export class LiveSegments {
     }
   }
 
-  async #mergeSegments(inputs: readonly LiveSegment[], pacer: Pacer): Promise<void> {
+  async #mergeSegments(
+    { inputs, generation }: Merge,
+    pacer: Pacer,
+    betweenSegments: () => Promise<void>,
+  ): Promise<void> {
     const inputSet = new Set(inputs);
-    const chunks = new Set(inputs.flatMap(({ runs }) => [...runs.keys()]));
-    const draft = new SegmentDraft(this.#memory, pacer);
+    const isInput = ({ segment }: Run) => inputSet.has(segment);
+    // A run in between is copied too, since the result must be consecutive.
+    const selectRuns = ({ runs }: ChunkCoverage) =>
+      runs.slice(runs.findIndex(isInput), runs.findLastIndex(isInput) + 1);
+    const chunks = [...new Set(inputs.flatMap(({ chunks }) => chunks))].sort(byLabels);
+    const isBusy = (coverage: ChunkCoverage) =>
+      generation.level === 1 && sumRows(selectRuns(coverage)) >= BUSY_CHUNK_ROWS;
+    const draft = this.#createDraft(generation, pacer);
     try {
-      for (const coverage of [...chunks].sort(byLabels)) {
-        for (const run of coverage.runs) {
-          if (!inputSet.has(run.segment)) continue;
-          if (!draft.hasRoomFor(run)) await this.#publish(draft, inputSet);
-          await draft.addRun(coverage, run);
+      for (const similar of groupBy(chunks, isBusy).values()) {
+        for (const coverage of similar) {
+          for (const run of selectRuns(coverage)) {
+            if (!draft.hasRoomFor(run)) {
+              await this.#publish(draft, inputSet);
+              await betweenSegments();
+            }
+            await draft.addRun(coverage, run);
+          }
         }
+        await this.#publish(draft, inputSet);
       }
-      await this.#publish(draft, inputSet);
+    } catch (error) {
+      // What cannot be rewritten is dropped, so that deleted words do not stay on the disk.
+      if (error instanceof MemoryExhausted)
+        for (const segment of inputs) if (segment.mustRewrite) segment.uncover();
+      throw error;
     } finally {
       draft.reset();
     }
@@ -136,20 +178,25 @@ export class LiveSegments {
   async #publish(draft: SegmentDraft, inputs?: ReadonlySet<LiveSegment>): Promise<void> {
     if (draft.isEmpty) return;
     const { group, runs } = await draft.finish();
-    const segment = new LiveSegment(group, runs.size, this.#remove);
-    this.#memory.reserve(segment.memoryBytes);
+    const { generation, purges } = draft.origin;
+    const segment = new LiveSegment({ group, generation, chunks: [...runs.keys()] }, this.#remove);
+    this.#storage.add(segment);
     const firstInput = this.#segments.findIndex((other) => inputs?.has(other));
     this.#segments.splice(firstInput < 0 ? this.#segments.length : firstInput, 0, segment);
-    for (const [coverage, { firstRow, rows, minTime, maxTime }] of runs)
-      coverage.addRun({ group, segment, firstRow, rows, minTime, maxTime });
+    for (const [coverage, run] of runs) {
+      if (run.sources === undefined) coverage.addRun(segment, run);
+      else coverage.replaceRuns(run.sources, segment, run);
+    }
     // All of its runs may have been invalidated while the segment was built.
-    if (segment.runs.size === 0) this.#remove(segment);
-    this.#hasNewLargeSegment ||= isLarge(segment);
+    if (segment.usedRuns === 0) this.#remove(segment);
+    segment.mustRewrite = purges < this.#purges && segment.usedRows < group.rows;
+    this.#mayRegroup ||= isLarge(segment);
+    await this.#storage.spillExcess();
   }
 
   readonly #remove = (segment: LiveSegment): void => {
     this.#segments.splice(this.#segments.indexOf(segment), 1);
-    this.#memory.release(segment.memoryBytes);
+    this.#storage.remove(segment);
   };
 }
 
@@ -158,17 +205,31 @@ interface DraftRun {
   rows: number;
   readonly minTime: bigint;
   maxTime: bigint;
+  /** The runs that a merge has copied. */
+  sources: Run[] | undefined;
+}
+
+interface DraftOrigin {
+  readonly generation: Generation;
+  /** The number of purges before the work began. */
+  readonly purges: number;
 }
 
 /** A segment under construction. It reserves its builder's memory until `finish` or `reset`. */
 class SegmentDraft {
+  readonly origin: DraftOrigin;
+  readonly #storage: SegmentStorage;
   readonly #memory: MemoryReservation;
   readonly #pacer: Pacer;
   #lazyBuilder: MemoryGroupBuilder | undefined;
   #runs = new Map<ChunkCoverage, DraftRun>();
+  readonly #loaded = new Map<LiveSegment, MemoryGroupData>();
+  #loadedBytes = 0;
 
-  constructor(memory: MemoryReservation, pacer: Pacer) {
-    this.#memory = memory.child();
+  constructor(origin: DraftOrigin, storage: SegmentStorage, pacer: Pacer) {
+    this.origin = origin;
+    this.#storage = storage;
+    this.#memory = storage.memory.child();
     this.#pacer = pacer;
   }
 
@@ -181,7 +242,8 @@ class SegmentDraft {
     return this.#runs.size === 0;
   }
 
-  hasRoomFor({ rows, minTime, maxTime }: Run): boolean {
+  hasRoomFor({ segment, rows, minTime, maxTime }: Run): boolean {
+    if (this.#loadedBytes >= MAX_LOADED_BYTES && !this.#loaded.has(segment)) return false;
     return this.#builder.hasRoomFor(rows, minTime, maxTime);
   }
 
@@ -196,7 +258,9 @@ class SegmentDraft {
     const from = coverage.runs.length === 0 ? minTime : startOfMs(coverage.tailStartMs);
     const lease = new BufferLease();
     try {
-      const handles = builder.handles(lease).filter((handle) => handle.maxTime >= from);
+      const handles = (builder.parts?.handles(nsToMsCeil(from)) ?? [])
+        .concat(builder.bufferedHandles(lease))
+        .filter((handle) => handle.maxTime >= from);
       coverage.beginIndexing(maxTime);
       for (const overlapping of groupOverlappingBlocks(handles)) {
         const omittedTime = await this.#addBlocks(coverage, overlapping, from);
@@ -210,10 +274,27 @@ class SegmentDraft {
 
   /** Copies a run of another segment. Check `hasRoomFor` first. */
   async addRun(coverage: ChunkCoverage, run: Run): Promise<void> {
-    const { group, firstRow, rows } = run;
-    this.#reserve(rows, (group.data.lineBytes * rows) / group.rows);
-    await this.#builder.copyRows(group, firstRow, firstRow + rows);
-    this.#extendRun(coverage, rows, run.minTime, run.maxTime);
+    const { segment, group, firstRow, rows } = run;
+    const data = this.#loaded.get(segment) ?? (await this.#load(segment));
+    this.#reserve(rows, (group.lineBytes * rows) / group.rows);
+    await this.#builder.copyRows(data, firstRow, firstRow + rows);
+    const copy = this.#extendRun(coverage, rows, run.minTime, run.maxTime);
+    (copy.sources ??= []).push(run);
+  }
+
+  async #load(segment: LiveSegment): Promise<MemoryGroupData> {
+    const { group } = segment;
+    if (group.data === undefined) {
+      this.#storage.reserve(this.#memory, group.dataBytes);
+      this.#loadedBytes += group.dataBytes;
+    }
+    const data = await group.load().catch((error) => {
+      // The next cut rebuilds the segment from the text.
+      segment.uncover();
+      throw error;
+    });
+    this.#loaded.set(segment, data);
+    return data;
   }
 
   async finish() {
@@ -226,6 +307,8 @@ class SegmentDraft {
     this.#memory.resize(0);
     this.#lazyBuilder = undefined;
     this.#runs = new Map();
+    this.#loaded.clear();
+    this.#loadedBytes = 0;
   }
 
   /**
@@ -250,20 +333,28 @@ class SegmentDraft {
   }
 
   /** Assigns the rows that were added last to a chunk. */
-  #extendRun(coverage: ChunkCoverage, rows: number, minTime: bigint, maxTime: bigint): void {
+  #extendRun(coverage: ChunkCoverage, rows: number, minTime: bigint, maxTime: bigint): DraftRun {
     const firstRow = this.#builder.rows - rows;
-    const run = getOrInsert(this.#runs, coverage, () => ({ firstRow, rows: 0, minTime, maxTime }));
+    const run = getOrInsert(this.#runs, coverage, () => ({
+      firstRow,
+      rows: 0,
+      minTime,
+      maxTime,
+      sources: undefined,
+    }));
     run.rows += rows;
     run.maxTime = maxTime;
+    return run;
   }
 
   #reserve(rows: number, textBytes: number): void {
     const bytes = BUILD_BYTES_PER_ROW * rows + Math.ceil(textBytes / 2);
-    this.#memory.reserve(bytes);
+    this.#storage.reserve(this.#memory, bytes);
   }
 }
 
 /** Places similar streams together, so that a selector touches few segments. */
 function byLabels(a: ChunkCoverage, b: ChunkCoverage): number {
-  return compareText(a.stream.labelText, b.stream.labelText);
+  if (a.stream === b.stream) return 0;
+  return a.stream.labelText < b.stream.labelText ? -1 : 1;
 }

@@ -4,8 +4,9 @@
  * chunks. A query pays for every segment and run, while a merge pays for every row that it copies.
  * Segments are therefore merged only when they, or their runs, become several times as large.
  */
+import { groupBy } from "../../model/maps.ts";
 import { MAX_LINE_BYTES, MAX_ROWS } from "../../storage/segment/memory-group-builder.ts";
-import type { ChunkCoverage, LiveSegment } from "./chunk-coverage.ts";
+import type { ChunkCoverage, Generation, LiveSegment } from "./chunk-coverage.ts";
 
 /** A merge must make segments, or runs, this many times as large. */
 const MIN_GROWTH = 4;
@@ -13,35 +14,69 @@ const MIN_GROWTH = 4;
 const MIN_FINAL_GROWTH = 1.5;
 /** A segment is rewritten when less than this share of its rows is still in use. */
 const MIN_USED_SHARE = 1 / 2;
+const MIN_SPILLED_USED_SHARE = 1 / 3;
 /** Runs are short if they have fewer rows than this on average. */
-const SHORT_RUN_ROWS = 16;
+const SHORT_RUN_ROWS = 48;
 const MAX_INPUTS = 32;
+/** A regrouping has a segment of each generation in memory, and takes at most this many. */
+const MAX_GENERATIONS = 6;
 
-/** Returns the consecutive segments to merge next, if any. */
-export function chooseMerge(segments: readonly LiveSegment[]): LiveSegment[] | undefined {
-  for (let first = 0; first < segments.length; first++) {
-    const inputs = takeSmallSegments(segments.slice(first, first + MAX_INPUTS));
-    if (inputs !== undefined) return inputs;
+export interface Merge {
+  readonly inputs: readonly LiveSegment[];
+  /** The generation of the resulting segments. */
+  readonly generation: Generation;
+}
+
+/** Returns small or mostly unused segments to merge next, if any. */
+export function chooseMerge(segments: readonly LiveSegment[]): Merge | undefined {
+  const fromCuts = segments.filter(({ generation }) => generation.level === 0);
+  for (let first = 0; first < fromCuts.length; first++) {
+    const inputs = takeSmallSegments(fromCuts.slice(first, first + MAX_INPUTS));
+    if (inputs !== undefined) return { inputs, generation: inputs[0]!.generation };
   }
-  const sparse = segments.find(({ usedRows, group }) => usedRows < MIN_USED_SHARE * group.rows);
-  return sparse && [sparse];
+  const generation = segments.find(needsRewrite)?.generation;
+  const inputs = segments.filter((other) => other.generation === generation && needsRewrite(other));
+  return generation && { inputs, generation };
+}
+
+function needsRewrite({ usedRows, group, file, mustRewrite }: LiveSegment): boolean {
+  return mustRewrite || usedRows < (file ? MIN_SPILLED_USED_SHARE : MIN_USED_SHARE) * group.rows;
 }
 
 /**
- * Returns the newest segments if they divide many slow streams into short runs. Merging them gives
- * as many segments as before, but each holds only some of the streams.
+ * Returns segments that divide many slow streams into short runs. Merging them gives as many
+ * segments as before, but each holds only some of the streams. They are all of one level, so that a
+ * row is copied only a logarithmic number of times.
  */
-export function chooseRegrouping(segments: readonly LiveSegment[]): LiveSegment[] | undefined {
+export function chooseRegrouping(segments: readonly LiveSegment[]): Merge | undefined {
+  const fragmented = segments.filter(
+    ({ usedRows, usedRuns }) => usedRows < SHORT_RUN_ROWS * usedRuns,
+  );
+  for (const [level, candidates] of groupBy(fragmented, ({ generation }) => generation.level)) {
+    const inputs = takeGenerations([
+      ...groupBy(candidates, ({ generation }) => generation).values(),
+    ]);
+    if (inputs !== undefined) return { inputs, generation: { level: level + 1 } };
+  }
+  return undefined;
+}
+
+/** Returns the segments of the first generations, if they are enough to be worth regrouping. */
+function takeGenerations(generations: readonly LiveSegment[][]): LiveSegment[] | undefined {
+  if (generations.length < MIN_GROWTH) return undefined;
   const inputs: LiveSegment[] = [];
   const chunks = new Set<ChunkCoverage>();
   let runs = 0;
-  for (const segment of segments.slice(-MAX_INPUTS).reverse()) {
-    if (segment.usedRows >= SHORT_RUN_ROWS * segment.runs.size) break;
-    inputs.unshift(segment);
-    if (!isLarge(segment)) continue;
-    runs += segment.runs.size;
-    for (const chunk of segment.runs.keys()) chunks.add(chunk);
-    if (runs >= MIN_GROWTH * chunks.size) return inputs;
+  let counted = 0;
+  for (const segments of generations) {
+    inputs.push(...segments);
+    // Small segments of cuts are merged anyway.
+    if (segments[0]!.generation.level === 0 && !segments.some(isLarge)) continue;
+    for (const segment of segments) {
+      runs += segment.chunks.length;
+      for (const chunk of segment.chunks) chunks.add(chunk);
+    }
+    if (runs >= MIN_GROWTH * chunks.size || ++counted === MAX_GENERATIONS) return inputs;
   }
   return undefined;
 }
@@ -68,6 +103,6 @@ function takeSmallSegments(candidates: readonly LiveSegment[]): LiveSegment[] | 
 
 /** Estimates the share of a full segment that the rows in use would take. */
 function fullness({ group, usedRows }: LiveSegment): number {
-  const usedLineBytes = (group.data.lineBytes * usedRows) / group.rows;
+  const usedLineBytes = (group.lineBytes * usedRows) / group.rows;
   return Math.max(usedRows / MAX_ROWS, usedLineBytes / MAX_LINE_BYTES);
 }

@@ -11,7 +11,7 @@ import { ReaderLost } from "../../model/errors.ts";
 import { nsToMsCeil } from "../../model/time.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { MemoryIndex, MemorySpan, Select } from "../../ports/log-source.ts";
-import { ChunkCoverage, clipRun, type Run } from "./chunk-coverage.ts";
+import { ChunkCoverage, type Run } from "./chunk-coverage.ts";
 import { ChunkSpan } from "./chunk-span.ts";
 import type { MemChunk, Stream } from "./stream.ts";
 
@@ -51,35 +51,30 @@ export class IngesterRunListing {
 
   /** Returns the spans of a chosen chunk's runs and tail, unless both are out of range. */
   listSpans(chunk: MemChunk): MemorySpan[] | undefined {
-    const { runs: allRuns, tailStartMs } = chunk.coverage!;
-    const runs = this.#clip(allRuns);
+    const coverage = chunk.coverage!;
+    const { tailStartMs } = coverage;
+    const runs = this.#keepInRange(coverage.runs);
     const tail = tailStartMs > this.#lastMs ? undefined : this.#selectTail(chunk);
     if (runs.length === 0) return tail && [tail];
-    const span = new RunSpan(this, runs);
+    const span = new RunSpan(this, coverage, runs);
     return tail === undefined ? [span] : [span, tail];
   }
 
   /** Returns a snapshot of some rows of a listed span. Throws ReaderLost if the chunk changed. */
-  selectRows({ runs, minTime, maxTime }: RunSpan, selection: RunSelection): MemorySpan {
-    const { coverage, stream } = runs[0]!;
+  selectRows({ coverage, runs, minTime, maxTime }: RunSpan, selection: RunSelection): MemorySpan {
     if (coverage.version > this.#listedVersion)
       throw new ReaderLost("an in-memory chunk has changed during the query");
-    const { chunks } = stream as Stream;
+    const { chunks } = coverage.stream as Stream;
     const chunk = chunks.find((candidate) => candidate.coverage === coverage)!;
     // This range leaves out the tail.
     const select = { ...this.#select, from: minTime, through: maxTime + 1n };
-    return ChunkSpan.create(chunk, select, this.#codecs)!.select(selection, runs);
+    return ChunkSpan.create(chunk, select, this.#codecs)!.select(selection, undefined, runs);
   }
 
   /** Allocates nothing if all runs are within the query's range. */
-  #clip(runs: readonly Run[]): readonly Run[] {
-    let clipped: Run[] | undefined;
-    for (let index = 0; index < runs.length; index++) {
-      const run = clipRun(runs[index]!, this.#firstMs, this.#lastMs);
-      if (run !== runs[index]) clipped ??= runs.slice(0, index);
-      if (run !== undefined) clipped?.push(run);
-    }
-    return clipped ?? runs;
+  #keepInRange(runs: readonly Run[]): readonly Run[] {
+    if (runs[0]!.lastMs >= this.#firstMs && runs.at(-1)!.firstMs <= this.#lastMs) return runs;
+    return runs.filter((run) => run.lastMs >= this.#firstMs && run.firstMs <= this.#lastMs);
   }
 
   #selectTail(chunk: MemChunk): MemorySpan | undefined {
@@ -90,14 +85,16 @@ export class IngesterRunListing {
 type RunSelection = Parameters<MemoryIndex["select"]>[0];
 
 /**
- * The indexed rows of one chunk. A query may create 100,000, so all but two members are computed,
+ * The indexed rows of one chunk. A query may create 100,000, so all but three members are computed,
  * and `declare` avoids field initializers.
  */
 class RunSpan implements MemorySpan, MemoryIndex {
   declare readonly directListing: IngesterRunListing;
+  declare readonly coverage: ChunkCoverage;
   declare readonly runs: readonly Run[];
 
-  constructor(listing: IngesterRunListing, runs: readonly Run[]) {
+  constructor(listing: IngesterRunListing, coverage: ChunkCoverage, runs: readonly Run[]) {
+    this.coverage = coverage;
     this.directListing = listing;
     this.runs = runs;
   }

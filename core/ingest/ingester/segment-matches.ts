@@ -7,21 +7,24 @@
  * row ranges (runs) of a given chunk.
  */
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
+import { nsToMsCeil } from "../../model/time.ts";
 import type { RowGroup, RowSet } from "../../ports/chunk-index.ts";
 import type { GroupFilter, Select } from "../../ports/log-source.ts";
 import { countRows } from "../../storage/segment/row-set.ts";
-import { type Run, startOfMs } from "./chunk-coverage.ts";
+import type { Run } from "./chunk-coverage.ts";
 import type { MemChunk, Stream } from "./stream.ts";
 
 /** The rows that may match one query, in the segments that have been searched so far. */
 export class SegmentMatches {
   readonly #searchGroup: ReturnType<GroupFilter>;
-  readonly #select: Select;
+  readonly #firstMs: number;
+  readonly #lastMs: number;
   readonly #rowsByGroup = new Map<RowGroup, RowSet>();
 
   constructor(searchGroup: ReturnType<GroupFilter>, select: Select) {
     this.#searchGroup = searchGroup;
-    this.#select = select;
+    this.#firstMs = nsToMsCeil(select.from);
+    this.#lastMs = nsToMsCeil(select.through - 1n);
   }
 
   get hasSearched(): boolean {
@@ -44,7 +47,7 @@ export class SegmentMatches {
     // Listing a flushed chunk keeps the query from fetching its copy in the store.
     if (coverage === undefined || coverage.runs.length === 0 || storedAs !== undefined)
       return false;
-    if (coverage.hasTail && startOfMs(coverage.tailStartMs) < this.#select.through) return false;
+    if (coverage.tailStartMs <= this.#lastMs) return false;
     for (const run of coverage.runs) {
       const rows = this.#rowsByGroup.get(run.group) ?? "all";
       if (countRows(rows, run.firstRow, run.firstRow + run.rows) > 0 && this.#isInRange(run))
@@ -66,7 +69,7 @@ export class SegmentMatches {
     return groups;
   }
 
-  #isInRange({ minTime, maxTime }: Run): boolean {
-    return minTime < this.#select.through && maxTime >= this.#select.from;
+  #isInRange({ firstMs, lastMs }: Run): boolean {
+    return firstMs <= this.#lastMs && lastMs >= this.#firstMs;
   }
 }

@@ -117,6 +117,7 @@ export class SharedFlush {
         logger.log("debug", "failed to read the chunk of another replica", { err });
       }
       due.chunks = due.chunks.filter((chunk) => {
+        chunk.deferredMs = undefined;
         if (awaited.length === 0 || !this.#mayWait(chunk, awaited)) return true;
         if (chunk.urgentSinceMs !== undefined) sweep.urgentCount++;
         chunk.deferredMs = nowMs;

@@ -55,6 +55,8 @@ export class IngesterSource implements LogSource {
     const { clock, codecs } = this.#ingester.deps;
     const pacer = new Pacer(clock, select.signal);
     const streams = [...instance.index.select(select.matchers)];
+    // A query that allows no runs does not use the index.
+    if (hints.allowsRuns) await this.#ingester.liveIndex?.catchUp(instance, streams, select);
     const searchGroup = hints.groupFilter?.(new Set(instance.index.names()));
     const matches = searchGroup && new SegmentMatches(searchGroup, select);
     const { directRuns } = hints;

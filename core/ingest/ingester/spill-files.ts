@@ -1,75 +1,69 @@
 /**
- * Moves closed chunks from memory to files on the WAL's disk. This is called spilling. A spilled
- * chunk stays in its stream, and queries and uploads read it from the file.
- *
- * The files are scratch data: they are never synced, and are removed at startup. The WAL has the
- * same lines until they are stored and indexed.
+ * The files on the WAL's disk that hold the text and the index of unflushed lines. They are scratch
+ * data: they are never synced, and are removed at startup. The WAL has the same lines until they are
+ * stored and indexed.
  */
 
 import { crc32c } from "../../lib/bytes/crc32c.ts";
-import { ByteWriter } from "../../lib/bytes/writer.ts";
-import type { Pacer } from "../../lib/concurrency/pacer.ts";
-import { Unavailable } from "../../model/errors.ts";
+import { ReaderLost, Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
+import type { Meter } from "../../ports/meter.ts";
+import type { SpillFile } from "../../ports/spill-file.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
-import type { SpilledBytes } from "../../storage/chunk/cut-block.ts";
-import type { MemChunk } from "./stream.ts";
 
 const FOLDER = "spill";
-/** A file is written in one piece once its chunks have reached this size. */
-const FILE_BYTES = 2 << 20;
-/** A file outlives its last chunk by this long, because a running query may still read it. */
-const GRACE_PERIOD_MS = 5 * 60_000;
-
-interface SpillFile {
-  readonly disk: WalDisk;
-  readonly path: string;
-  /** When a chunk in a stream last referred to the file. */
-  lastUsedMs: number;
-}
+/** After a failed write, callers do without the disk for this long. */
+const RETRY_MS = 10_000;
 
 export class SpillFiles {
+  /** The size of all files, including the retired ones. */
+  bytes = 0;
   readonly #disk: WalDisk;
   readonly #clock: Clock;
-  readonly #files = new Set<SpillFile>();
-  readonly #fileByChunk = new WeakMap<MemChunk, SpillFile>();
+  readonly #meter: Meter;
+  /** The unused files, with the monotonic time from which each may be removed. */
+  readonly #retired = new Map<LocalFile, number>();
   #nextFileNumber = 0;
+  #pausedUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(disk: WalDisk, clock: Clock) {
+  constructor(disk: WalDisk, { clock, meter }: { clock: Clock; meter: Meter }) {
     this.#disk = disk;
     this.#clock = clock;
+    this.#meter = meter;
+    this.#count(0);
   }
 
-  /** Spills closed chunks. If a write fails, the remaining chunks stay in memory. */
-  async spill(chunks: readonly MemChunk[], pacer: Pacer): Promise<void> {
-    const buffer = new ByteWriter(FILE_BYTES);
-    let batch: MemChunk[] = [];
-    let batchBytes = 0;
-    for (const chunk of chunks) {
-      await chunk.builder.seal(() => pacer.step());
-      batch.push(chunk);
-      batchBytes += chunk.builder.compressedSize;
-      if (batchBytes < FILE_BYTES) continue;
-      await this.#writeFile(batch, buffer);
-      batch = [];
-      batchBytes = 0;
-    }
-    if (batch.length > 0) await this.#writeFile(batch, buffer);
+  get isWritable(): boolean {
+    return this.#clock.ticksMs() >= this.#pausedUntilMs;
   }
 
-  /** Removes the files that none of the ingester's `chunks` has needed for the grace period. */
-  async removeUnused(chunks: Iterable<MemChunk>, { skipGracePeriod = false }): Promise<void> {
-    if (this.#files.size === 0) return;
-    const nowMs = this.#clock.ticksMs();
-    for (const chunk of chunks) {
-      const file = this.#fileByChunk.get(chunk);
-      if (file !== undefined) file.lastUsedMs = nowMs;
+  /** Creates a file, which the caller must retire when it is unused. */
+  async write(bytes: Uint8Array): Promise<LocalFile> {
+    const file = new LocalFile(this.#disk, `${FOLDER}/${this.#nextFileNumber++}.tmp`, bytes.length);
+    this.#count(file.size);
+    try {
+      const output = await this.#disk.append(file.path);
+      await output.write(bytes).finally(() => output.close());
+      return file;
+    } catch (error) {
+      this.#pausedUntilMs = this.#clock.ticksMs() + RETRY_MS;
+      this.retire(file, 0);
+      await this.removeRetired();
+      throw error;
     }
-    const cutoffMs = skipGracePeriod ? nowMs : nowMs - GRACE_PERIOD_MS;
-    const unused = [...this.#files].filter(({ lastUsedMs }) => lastUsedMs < cutoffMs);
-    for (const file of unused) {
+  }
+
+  /** Has a file removed after a grace period, in which running queries can still read it. */
+  retire(file: LocalFile, graceMs: number): void {
+    this.#retired.set(file, this.#clock.ticksMs() + graceMs);
+  }
+
+  async removeRetired({ skipGracePeriod = false } = {}): Promise<void> {
+    for (const [file, dueMs] of this.#retired) {
+      if (!skipGracePeriod && this.#clock.ticksMs() < dueMs) continue;
+      file.isRemoved = true;
       await this.#disk.remove(file.path);
-      this.#files.delete(file);
+      if (this.#retired.delete(file)) this.#count(-file.size);
     }
   }
 
@@ -78,52 +72,44 @@ export class SpillFiles {
     if ((await this.#disk.list("")).includes(FOLDER)) await this.#disk.remove(FOLDER);
   }
 
-  async #writeFile(chunks: readonly MemChunk[], buffer: ByteWriter): Promise<void> {
-    const path = `${FOLDER}/${this.#nextFileNumber++}.tmp`;
-    const file = { disk: this.#disk, path, lastUsedMs: this.#clock.ticksMs() };
-    const append = (bytes: Uint8Array) => {
-      const range = new FileRange(file, buffer.size, bytes);
-      buffer.raw(bytes);
-      return range;
-    };
-    buffer.reset();
-    // Each chunk copies its bytes to the buffer now, but frees its memory only when its commit is
-    // called after the write.
-    const commits = chunks.map(({ builder }) => builder.prepareSpill(append));
-    try {
-      const output = await this.#disk.append(path);
-      await output.write(buffer.view()).finally(() => output.close());
-    } catch (error) {
-      await this.#disk.remove(path);
-      throw error;
-    }
-    this.#files.add(file);
-    for (const chunk of chunks) this.#fileByChunk.set(chunk, file);
-    for (const commit of commits) commit();
+  #count(addedBytes: number): void {
+    this.bytes += addedBytes;
+    this.#meter.gauge("lokits_ingester_spill_files_bytes", this.bytes);
   }
 }
 
-/** Bytes in a spill file. The checksum keeps damage on the disk from reaching the store. */
-class FileRange implements SpilledBytes {
-  readonly #file: SpillFile;
-  readonly #offset: number;
-  readonly #size: number;
-  readonly #checksum: number;
+export class LocalFile implements SpillFile {
+  readonly path: string;
+  readonly size: number;
+  isRemoved = false;
+  readonly #disk: WalDisk;
 
-  constructor(file: SpillFile, offset: number, bytes: Uint8Array) {
-    this.#file = file;
-    this.#offset = offset;
-    this.#size = bytes.length;
-    this.#checksum = crc32c(bytes);
+  constructor(disk: WalDisk, path: string, size: number) {
+    this.#disk = disk;
+    this.path = path;
+    this.size = size;
   }
 
-  async read(): Promise<Uint8Array> {
-    if (this.#size === 0) return new Uint8Array(0);
-    const { disk, path } = this.#file;
-    const bytes = await disk.read(path, this.#offset, this.#size);
-    if (crc32c(bytes) === this.#checksum) return bytes;
-    throw new Unavailable(
-      `${path} in the WAL directory is damaged; restart the ingester to restore its lines from the WAL`,
+  async read(offset: number, size: number, checksum?: number): Promise<Uint8Array> {
+    let bytes: Uint8Array;
+    try {
+      bytes = await this.#disk.read(this.path, offset, size);
+    } catch (error) {
+      if (this.isRemoved) throw new ReaderLost("unflushed lines have moved during the query");
+      throw this.#createError(`cannot be read (${String(error)})`);
+    }
+    if (bytes.length === size && (checksum === undefined || crc32c(bytes) === checksum))
+      return bytes;
+    throw this.createDamageError();
+  }
+
+  createDamageError(): Error {
+    return this.#createError("is damaged");
+  }
+
+  #createError(problem: string): Unavailable {
+    return new Unavailable(
+      `${this.path} in the WAL directory ${problem}; restart the ingester to restore its lines from the WAL`,
     );
   }
 }

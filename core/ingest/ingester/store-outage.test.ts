@@ -21,12 +21,12 @@ const QUERY = '{app="x"}';
 const SETTINGS = {
   chunkEncoding: "none",
   chunkBlockSize: 16 << 10,
-  chunkTargetSize: 1 << 20,
+  chunkTargetSize: 64 << 10,
 } as const;
 
-async function setUp({ diskBytes = 1 << 30, isStoreDown = true } = {}) {
+async function setUp({ diskBytes = 1 << 30, isStoreDown = true, settings = {} } = {}) {
   // The first two arguments are the limit overrides and the random seed.
-  const machine = new Machine({}, 1, SETTINGS, diskBytes);
+  const machine = new Machine({}, 1, { ...SETTINGS, ...settings }, diskBytes);
   const gauges = new Map<string, number>();
   machine.memoryBytes = MEMORY_BYTES;
   machine.meter = { ...NOOP_METER, gauge: (name, value) => void gauges.set(name, value) };
@@ -69,8 +69,38 @@ async function restart(machine: Machine, failure: "process" | "power"): Promise<
   await machine.crash(failure);
 }
 
-test("open chunks are flushed early when memory is short", async () => {
-  const { pushLines, assertAllLinesReturned, measure } = await setUp({ isStoreDown: false });
+const LARGE_CHUNKS = { isStoreDown: false, settings: { chunkTargetSize: 1 << 20 } };
+
+test("chunks that exceed the memory stay open, also after a power loss", async () => {
+  const { machine, pushLines, assertAllLinesReturned, measure } = await setUp(LARGE_CHUNKS);
+  // This takes longer than the period of checkpoints.
+  await pushLines(5 * LINES_THAT_FIT);
+  assert.ok((await machine.disk.list("")).includes("checkpoint.000000"));
+  await restart(machine, "power");
+  await pushLines(3);
+  assert.ok(measure().dataBytes < MEMORY_BYTES);
+  const chunks = [...machine.process.ingester.instances().chunks()];
+  assert.deepEqual(
+    chunks.map(({ closed }) => closed),
+    [false, false, false],
+  );
+  await assertAllLinesReturned();
+  await machine.process.lifecycle.flusher.flush();
+  await assertAllLinesReturned();
+});
+
+test("open chunks are flushed before they fill a small disk", async () => {
+  const { pushLines, assertAllLinesReturned } = await setUp({
+    ...LARGE_CHUNKS,
+    diskBytes: 6 * MEMORY_BYTES,
+  });
+  await pushLines(8 * LINES_THAT_FIT);
+  await assertAllLinesReturned();
+});
+
+test("open chunks are flushed early if they fit neither the memory nor the disk", async () => {
+  const { machine, pushLines, assertAllLinesReturned, measure } = await setUp(LARGE_CHUNKS);
+  machine.disk.faults.add({ op: "write", path: "spill/*" });
   await pushLines(3 * LINES_THAT_FIT);
   assert.ok(measure().dataBytes < MEMORY_BYTES);
   assert.equal(measure().spilledBytes, 0);

@@ -167,6 +167,7 @@ export class StoredLines {
       dueSinceMs,
       urgentSinceMs,
       ...(lateDay !== undefined && { lateDay }),
+      bufferedSinceMs: undefined,
       closed: true,
       flushedMs: undefined,
       indexed: false,

@@ -47,8 +47,9 @@ export async function listCopies(
   ownership?.refresh();
   const fromMs = Math.floor(nsToMsCeil(from) / ALIGNMENT_MS) * ALIGNMENT_MS;
   const endMs = Math.ceil((nsToMsCeil(through) + 1) / ALIGNMENT_MS) * ALIGNMENT_MS;
-  const nowMs = ingester.deps.clock.ticksMs();
   const streams = [...instance.index.select(select.matchers)];
+  await ingester.liveIndex?.catchUp(instance, streams, select);
+  const nowMs = ingester.deps.clock.ticksMs();
   const copies: StreamCopy[] = [];
   for (let position = 0; position < streams.length; position++) {
     if (position % STREAMS_PER_STEP === STREAMS_PER_STEP - 1) await pacer.step();
@@ -62,7 +63,7 @@ export async function listCopies(
     for (const { builder, digests, expiresMs = Infinity } of stream.chunks) {
       // Sweeps release a chunk at different times on each replica, but all leave it out from now on.
       if (builder.rows === 0 || expiresMs < nowMs) continue;
-      const { minTime, maxTime } = builder.smallContent ?? builder.bounds();
+      const { minTime, maxTime } = builder.bounds();
       if (maxTime >= from && minTime < through) rows += builder.rows;
       const digest = digests?.sumOverlapping(fromMs, endMs);
       hasDigests &&= digest !== undefined;

@@ -7,7 +7,6 @@ import type { Block, StreamId } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { StreamVolume } from "../../ports/log-source.ts";
-import type { ChunkBuilder } from "../../storage/chunk/builder.ts";
 import {
   getRowPairs,
   pairsFromStrings,
@@ -15,6 +14,7 @@ import {
   sameLine,
   samePairs,
 } from "../../storage/chunk/deduplicate.ts";
+import type { UnflushedChunk } from "../../storage/chunk/unflushed-chunk.ts";
 import type { ChunkCoverage } from "./chunk-coverage.ts";
 import type { ChunkDigests } from "./chunk-digests.ts";
 import type { Placement } from "./ownership.ts";
@@ -135,11 +135,13 @@ export type FlushReason = "full" | "idle" | "max_age" | "synced" | "forced";
 
 /** An in-memory chunk and its flush state. */
 export interface MemChunk {
-  readonly builder: ChunkBuilder;
+  readonly builder: UnflushedChunk;
   /** Set if the chunk takes only late lines of this day, counted from the Unix epoch. */
   lateDay?: number;
   /** When the last entry was appended. Like all times here, it is of the monotonic clock. */
   lastUpdatedMs: number;
+  /** When rows were first seen in its memory, since it was last spilled. */
+  bufferedSinceMs: number | undefined;
   /** Whether the chunk has stopped accepting entries. */
   closed: boolean;
   /** Why it was closed, unless it was full. */

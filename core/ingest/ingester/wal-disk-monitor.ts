@@ -29,6 +29,8 @@ export interface WalDiskMonitorDeps {
   readonly disk: WalDisk;
   readonly wal: WalWriter;
   readonly checkpoint: () => Promise<void>;
+  /** Returns the size of the spill files, and of what the next checkpoint will copy from them. */
+  readonly measureSpill: () => { fileBytes: number; checkpointBytes: number };
   /** Returns whether the WAL can be discarded because every line in memory is indexed. */
   readonly prepareWalReset: () => boolean;
 }
@@ -50,9 +52,12 @@ export class WalDiskMonitor {
   async isNearlyFull(): Promise<boolean> {
     const { threshold, disk } = this.#deps;
     const space = threshold > 0 ? await disk.space() : undefined;
-    if (space === undefined || space.free > (1 - threshold) * space.total) return false;
+    if (space === undefined) return false;
+    const { fileBytes, checkpointBytes } = this.#deps.measureSpill();
+    const freeBytes = space.free - checkpointBytes;
+    if (freeBytes > (1 - threshold) * space.total) return false;
     // Emptying a small WAL does not help when other files fill the disk.
-    return (await measureWalSize(disk)) > space.free;
+    return (await measureWalSize(disk)) + fileBytes > freeBytes;
   }
 
   /** Resolves when the running attempt, if any, has stopped writing to the disk. */

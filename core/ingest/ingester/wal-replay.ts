@@ -18,7 +18,7 @@ import { toTicksMs } from "../../ports/clock.ts";
 import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
-import { ChunkBuilder } from "../../storage/chunk/builder.ts";
+import { UnflushedChunk } from "../../storage/chunk/unflushed-chunk.ts";
 import type { CheckpointChunk, CheckpointSeries } from "../../storage/wal/checkpoint-record.ts";
 import type { EntriesRecord, SeriesRecord, WalRecord } from "../../storage/wal/record.ts";
 import { appendRows, lateWindow } from "./append.ts";
@@ -118,12 +118,13 @@ export class Recovery {
   /** Returns the restored chunks. */
   #replayCheckpoint(record: CheckpointSeries): MemChunk[] {
     const stream = this.#restoreStream(record.tenant, record.labels, record.fingerprint);
-    for (const chunk of record.chunks) {
-      const restored = this.#restoreChunk(chunk);
+    const chunks = groupParts(record.chunks);
+    for (const saved of chunks) {
+      const restored = this.#restoreChunk(saved);
       stream.chunks.push(restored);
       this.#deps.memory.reserve(restored.builder.memoryBytes);
       this.#entries += restored.builder.rows;
-      this.#bytesSinceCheck += chunk.data.length + chunk.head.length;
+      for (const { data, head } of saved) this.#bytesSinceCheck += data.length + head.length;
     }
     stream.summary = undefined;
     stream.entryCount = Number(record.entryCount);
@@ -131,24 +132,22 @@ export class Recovery {
     stream.lastTime = record.to;
     stream.lastLine = record.lastLine.slice();
     this.#deps.instances.getOrCreate(requireTenant(record.tenant)).raiseCounter(stream.entryCount);
-    return stream.chunks.slice(stream.chunks.length - record.chunks.length);
+    return stream.chunks.slice(stream.chunks.length - chunks.length);
   }
 
-  #restoreChunk({ data, head, lastUpdated, closed }: CheckpointChunk): MemChunk {
+  #restoreChunk(saved: readonly CheckpointChunk[]): MemChunk {
+    const { lastUpdated, closed } = saved.at(-1)!;
     const { settings, codecs } = this.#deps;
-    const builder = ChunkBuilder.fromCheckpoint(
-      { data, head },
-      {
-        encoding: ENCODINGS[settings.chunkEncoding],
-        blockSize: settings.chunkBlockSize,
-        targetSize: settings.chunkTargetSize,
-        cutsEarly: true,
-        codecs,
-      },
-    );
+    const builder = UnflushedChunk.fromCheckpoint(saved, {
+      encoding: ENCODINGS[settings.chunkEncoding],
+      blockSize: settings.chunkBlockSize,
+      targetSize: settings.chunkTargetSize,
+      codecs,
+    });
     return {
       builder,
       lastUpdatedMs: toTicksMs(this.#deps.clock, nsToMs(lastUpdated)),
+      bufferedSinceMs: undefined,
       closed,
       flushedMs: undefined,
       indexed: false,
@@ -232,6 +231,16 @@ export class Recovery {
       meter.gauge("loki_ingester_wal_replay_flushing", 0);
     }
   }
+}
+
+/** Groups the saved chunks of a stream that are the parts and the buffer of one chunk. */
+function groupParts(saved: readonly CheckpointChunk[]): CheckpointChunk[][] {
+  const chunks: CheckpointChunk[][] = [];
+  for (const [index, chunk] of saved.entries()) {
+    if (chunk.continues && saved[index - 1]?.isPart) chunks.at(-1)!.push(chunk);
+    else chunks.push([chunk]);
+  }
+  return chunks;
 }
 
 /**

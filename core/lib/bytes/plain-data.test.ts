@@ -25,7 +25,7 @@ test("values that JSON cannot represent round-trip", () => {
 });
 
 test("class instances and functions are rejected", () => {
-  for (const value of [new Set([1]), new Map(), /a/, () => 1, new Uint16Array(1)])
+  for (const value of [new Set([1]), new Map(), /a/, () => 1, new Int8Array(1)])
     assert.throws(() => encodePlain({ value }), Bug);
 });
 

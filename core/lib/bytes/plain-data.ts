@@ -11,7 +11,13 @@ import { ByteCursor } from "./cursor.ts";
 import { fromUtf8, utf8 } from "./text.ts";
 import { ByteWriter } from "./writer.ts";
 
-const TYPED_ARRAY_TYPES = { Uint8Array, Int32Array, Uint32Array, Float64Array } as const;
+const TYPED_ARRAY_TYPES = {
+  Uint8Array,
+  Uint16Array,
+  Int32Array,
+  Uint32Array,
+  Float64Array,
+} as const;
 
 export function encodePlain(value: unknown): Uint8Array {
   const typedArrays: Uint8Array[] = [];
@@ -75,7 +81,7 @@ function fromJson(json: unknown, takeArrayBytes: (index: unknown) => Uint8Array)
   if (!Object.hasOwn(TYPED_ARRAY_TYPES, kind)) throw new Corrupt(`unknown kind ${kind}`);
   // Copy, because a typed array must be aligned to its element size.
   return new TYPED_ARRAY_TYPES[kind as keyof typeof TYPED_ARRAY_TYPES](
-    Uint8Array.from(takeArrayBytes(payload)).buffer,
+    new Uint8Array(takeArrayBytes(payload)).buffer,
   );
 }
 

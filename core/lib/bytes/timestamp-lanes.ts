@@ -132,3 +132,8 @@ function mergeRuns(
   while (left < middle) target[targetIndex++] = source[left++]!;
   while (right < end) target[targetIndex++] = source[right++]!;
 }
+
+/** Rounds nanoseconds up to milliseconds. Splitting 2^32 into 4294e6 + 967296 keeps it exact. */
+export function toMsCeil(low: number, high: number): number {
+  return high * 4294 + Math.ceil((high * 967_296 + low) / 1e6);
+}

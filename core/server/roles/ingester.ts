@@ -206,6 +206,7 @@ export class IngesterRole {
         ({ tenant, stream, minTime, maxTime }) =>
           filters.get(tenant)?.forStream(stream.labels, minTime, maxTime) !== undefined,
       );
+      for (const tenant of filters.keys()) this.ingester.purgeStoredLines(tenant);
       this.#missedDeletes?.noteFlushed(requests);
       return true;
     } catch (err) {
@@ -424,6 +425,7 @@ function createIngester(
     logger,
     meter,
     memoryBudget: memory,
+    cache: context.cache,
     probeStore: async (kind) => {
       // The store of an earlier period may hang, which is no outage of the current one.
       void storeBinding.check();

@@ -41,7 +41,7 @@ export function createMemoryBudget(
     compactor: { maxBytes: roles.length === 1 ? (2 * capacity) / 3 : capacity / 2 },
     live_segments: { maxBytes: capacity / 3 },
     pushes: { guaranteedBytes: takesPushes ? capacity / 8 : 0 },
-    chunks: { guaranteedBytes: isIngester ? capacity / 8 : 0, maxBytes: capacity / 2 },
+    chunks: { guaranteedBytes: isIngester ? capacity / 8 : 0, maxBytes: (2 * capacity) / 3 },
     // A frontend waits for queriers, so it must leave memory to one in the same process.
     frontend: { maxBytes: roles.includes("querier") ? capacity / 2 : capacity },
     queries: {

@@ -355,6 +355,11 @@ const STORAGE: readonly FamilyDefinition[] = [
     "gauge",
     "Chunks that wait for the object store on the WAL disk.",
   ],
+  [
+    "lokits_ingester_spill_files_bytes",
+    "gauge",
+    "Text and index of unflushed lines on the WAL disk, besides the WAL.",
+  ],
   ["lokits_memory_budget_bytes", "gauge", "Memory that all holders together may reserve."],
   ["lokits_memory_used_bytes", "gauge", "Memory reserved by one holder of the memory budget."],
   ["lokits_cache_budget_bytes", "gauge", "Limit of all regions of the in-process cache together."],

@@ -4,12 +4,6 @@
  * asynchronous codec, a cut block keeps its uncompressed bytes until compression ends. The names
  * and values of structured metadata ("symbols") are stored once per chunk, and rows refer to them
  * by index.
- *
- * A slow stream would keep its head uncompressed for a long time, so it may be cut early, into
- * "partial blocks". Those are joined again before the chunk is stored.
- *
- * A chunk that takes no more rows can be spilled: its blocks and symbols move to a file, and it
- * stays readable.
  */
 
 import { release } from "../../lib/bytes/release.ts";
@@ -18,14 +12,15 @@ import type { ReadLease } from "../../model/read-lease.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import { type ChunkCheckpoint, encodeHead, readCheckpoint } from "./checkpoint.ts";
-import type { BlockFormat, CutBlock, SpilledBytes } from "./cut-block.ts";
-import { CutBlocks, groupBlocksBySize, joinBlocks } from "./cut-block.ts";
-import { HeadBlock, isSlowlyFilled } from "./head.ts";
+import type { BlockFormat, CutBlock } from "./cut-block.ts";
+import { CutBlocks } from "./cut-block.ts";
+import { writeChunk } from "./encode.ts";
+import { HeadBlock } from "./head.ts";
 import { MAX_BLOCK_ROWS, MAX_BLOCKS_WITHOUT_TARGET_SIZE } from "./layout.ts";
 import { computeTimeBounds, groupOverlappingBlocks, mergeBlocks } from "./merge.ts";
 import { metadataBytes } from "./metadata-bytes.ts";
 import { SmallHead } from "./small-head.ts";
-import { decodeSymbols, SymbolTable } from "./symbols.ts";
+import { SymbolTable } from "./symbols.ts";
 
 export interface ChunkOptions extends BlockFormat {
   /**
@@ -35,44 +30,18 @@ export interface ChunkOptions extends BlockFormat {
   readonly blockSize: number;
   /** The compressed size at which the chunk is full. If 0, the chunk is full at ten blocks. */
   readonly targetSize: number;
-  /** Whether to save memory with partial blocks. It has no effect without a target size. */
-  readonly cutsEarly?: boolean;
 }
 
 /** Returns a promise when the caller should yield to the event loop. */
-type MaybeYield = () => Promise<void> | undefined;
+export type MaybeYield = () => Promise<void> | undefined;
 
 /** Rows of one timestamp may grow a block to this multiple of the block size. */
 const MAX_BLOCK_GROWTH_FACTOR = 4;
-
-/** The size of a partial block, as a fraction of the block size. */
-const PARTIAL_BLOCK_FRACTION = 1 / 4;
 
 /** A shared table that always stays empty. */
 const NO_SYMBOLS = new SymbolTable();
 /** A shared list that always stays empty. At high cardinality most chunks never cut a block. */
 const NO_BLOCKS = new CutBlocks();
-
-/** The symbol table of a spilled chunk. */
-class SpilledSymbols {
-  readonly size: number;
-  readonly #count: number;
-  readonly #bytes: SpilledBytes;
-  /** Saves decoding the table again for each block that a query reads. */
-  #decoded: WeakRef<readonly string[]> | undefined;
-
-  constructor(table: SymbolTable, bytes: SpilledBytes) {
-    this.size = table.size;
-    this.#count = table.list.length;
-    this.#bytes = bytes;
-  }
-
-  async load(): Promise<readonly string[]> {
-    const symbols = this.#decoded?.deref() ?? decodeSymbols(await this.#bytes.read(), this.#count);
-    this.#decoded = new WeakRef(symbols);
-    return symbols;
-  }
-}
 
 export class ChunkBuilder {
   readonly #options: ChunkOptions;
@@ -85,18 +54,8 @@ export class ChunkBuilder {
   #blocks = NO_BLOCKS;
   /** The head has reached its size limit; the next row with another timestamp cuts it. */
   #isHeadFull = false;
-  /** The head cannot be full below this size. */
-  #nextCheckSize = 0;
   /** Size of the chunk as it was last written; undefined when it has grown since. */
   #closedSize: number | undefined;
-  /** Replaces `#symbols` once the chunk is spilled. */
-  #spilledSymbols: SpilledSymbols | undefined;
-  /** The rebuild in progress, which a flush and a spill of the same chunk share. */
-  #rebuilding: Promise<void> | undefined;
-  /** Whether an asynchronous encoding is using the blocks' buffers. */
-  #isEncoding = false;
-  /** Whether `compressHead` has made blocks that have not been joined since. */
-  #hasCompressedHeads = false;
 
   constructor(options: ChunkOptions) {
     this.#options = options;
@@ -137,16 +96,12 @@ export class ChunkBuilder {
 
   /** Bytes of lines plus the accounted size of structured metadata. */
   get uncompressedSize(): number {
-    return this.#head.size + this.#blocks.uncompressedSize + this.#symbolsSize;
+    return this.#head.size + this.#blocks.uncompressedSize + this.#symbols.size;
   }
 
   /** Size in bytes. An open chunk counts its head uncompressed. */
   get compressedSize(): number {
-    return this.#closedSize ?? this.#head.size + this.#blocks.compressedSize + this.#symbolsSize;
-  }
-
-  get #symbolsSize(): number {
-    return (this.#spilledSymbols ?? this.#symbols).size;
+    return this.#closedSize ?? this.#head.size + this.#blocks.compressedSize + this.#symbols.size;
   }
 
   /** How full the chunk is, 1 for full. */
@@ -158,16 +113,17 @@ export class ChunkBuilder {
 
   /** Bytes of memory held. */
   get memoryBytes(): number {
-    if (this.isSpilled) return 0;
     return this.#head.memoryBytes + this.#blocks.compressedSize + this.#symbols.memoryBytes;
   }
 
-  get headMemoryBytes(): number {
-    return this.#head.memoryBytes;
+  /** The size of the rows that are not compressed yet, counted like `HeadBlock.size`. */
+  get headSize(): number {
+    return this.#head.size;
   }
 
-  get isSpilled(): boolean {
-    return this.#spilledSymbols !== undefined;
+  /** The same for all rows. */
+  get rowBytes(): number {
+    return this.#head.size + this.#blocks.uncompressedSize;
   }
 
   /** Whether no block is being compressed. */
@@ -178,9 +134,12 @@ export class ChunkBuilder {
   /** Returns the first and last timestamp, both inclusive. The chunk must not be empty. */
   bounds(): { minTime: bigint; maxTime: bigint } {
     const { bounds } = this.#blocks;
+    const head = this.#head;
+    if (bounds === undefined && head.rows > 0)
+      return { minTime: head.minTime, maxTime: head.maxTime };
     return computeTimeBounds(
       bounds === undefined ? [] : [bounds],
-      this.#head.rows > 0 ? this.#head : undefined,
+      head.rows > 0 ? head : undefined,
     );
   }
 
@@ -206,39 +165,7 @@ export class ChunkBuilder {
 
   #updateIsHeadFull(): void {
     const { size, rows } = this.#head;
-    if (size >= this.#nextCheckSize) this.#nextCheckSize = this.#findHeadLimit();
-    this.#isHeadFull = size >= this.#nextCheckSize || rows >= MAX_BLOCK_ROWS;
-  }
-
-  /** Partial blocks end where a whole block would, so that joining them gives exactly that block. */
-  #findHeadLimit(): number {
-    const { blockSize } = this.#options;
-    if (!this.#cutsEarly) return blockSize;
-    let partialBytes = 0;
-    for (const block of this.blocks) {
-      const isPartial = partialBytes > 0 || this.#isPartial(block);
-      partialBytes += block.uncompressedSize;
-      if (!isPartial || partialBytes >= blockSize) partialBytes = 0;
-    }
-    const earlyLimit = PARTIAL_BLOCK_FRACTION * blockSize;
-    const mayBeSlow = this.#head.size < earlyLimit || isSlowlyFilled(this.#head);
-    return Math.min(blockSize - partialBytes, mayBeSlow ? earlyLimit : blockSize);
-  }
-
-  get #cutsEarly(): boolean {
-    return this.#options.cutsEarly === true && this.#options.targetSize > 0;
-  }
-
-  /** Whether a block can be the first part of a whole one. */
-  #isPartial(block: CutBlock): boolean {
-    const fraction = block.uncompressedSize / this.#options.blockSize;
-    return fraction >= PARTIAL_BLOCK_FRACTION && fraction < 1 && isSlowlyFilled(block);
-  }
-
-  get #hasBlocksToJoin(): boolean {
-    if (!this.#cutsEarly || this.isSpilled) return false;
-    if (this.#hasCompressedHeads) return true;
-    return this.blocks.slice(0, -1).some((block) => this.#isPartial(block));
+    this.#isHeadFull = size >= this.#options.blockSize || rows >= MAX_BLOCK_ROWS;
   }
 
   #appendToHead(rows: Block, row: number): "appended" | "duplicate" {
@@ -286,7 +213,6 @@ export class ChunkBuilder {
    */
   cut(): void {
     this.#isHeadFull = false;
-    this.#nextCheckSize = 0;
     const head = this.#head;
     if (head.rows === 0) return;
     const block = this.#ensureBlocks().cut(head, this.#options);
@@ -302,59 +228,8 @@ export class ChunkBuilder {
   close(maybeYield?: MaybeYield): Uint8Array | Promise<Uint8Array> {
     this.cut();
     // Fast path: nothing to wait for and nothing to rearrange.
-    if (this.#blocks.areCompressed && this.#isOrdered() && !this.#hasBlocksToJoin)
-      return this.#write();
+    if (this.#blocks.areCompressed && this.#isOrdered()) return this.#write();
     return this.#closeAsync(maybeYield);
-  }
-
-  /** Cuts the head to save memory. Unlike after `cut`, the next head starts small. */
-  compressHead(): Promise<void> {
-    this.cut();
-    this.#head = SmallHead.EMPTY;
-    this.#hasCompressedHeads = true;
-    return this.settle();
-  }
-
-  /** Brings the blocks into the form in which they are stored: whole, compressed and in order. */
-  async seal(maybeYield?: MaybeYield): Promise<void> {
-    this.cut();
-    await this.settle();
-    if (!this.#isOrdered() || this.#hasBlocksToJoin) {
-      this.#rebuilding ??= this.#rearrange(maybeYield).finally(() => {
-        this.#rebuilding = undefined;
-      });
-      await this.#rebuilding;
-    }
-    await maybeYield?.();
-  }
-
-  /**
-   * Passes the blocks and symbols of a sealed chunk to `copy`. Once the copies are readable, call
-   * the returned function to free the memory. It does nothing if the chunk is being encoded or has
-   * been released by then.
-   */
-  prepareSpill(copy: (bytes: Uint8Array) => SpilledBytes): () => void {
-    const { blocks } = this;
-    const isReleased = () => blocks.some((block) => block.isReleased);
-    if (isReleased()) return () => {};
-    const copies = blocks.map((block) => copy(block.toCompressedBlock().compressed));
-    const symbols = new SpilledSymbols(this.#symbols, copy(this.#symbols.encode()));
-    return () => {
-      if (this.#isEncoding || this.#rebuilding !== undefined) return;
-      if (blocks !== this.blocks || isReleased()) return;
-      for (const [index, block] of blocks.entries()) block.spill(copies[index]!);
-      this.#spilledSymbols = symbols;
-      this.#symbols = NO_SYMBOLS;
-      this.#head = SmallHead.EMPTY;
-    };
-  }
-
-  /** Returns an in-memory copy of a spilled chunk. */
-  async load(): Promise<ChunkBuilder> {
-    const copy = new ChunkBuilder(this.#options);
-    copy.#symbols = new SymbolTable(await this.#spilledSymbols!.load());
-    for (const block of this.blocks) copy.#ensureBlocks().add(await block.load());
-    return copy;
   }
 
   /** Resolves when no block is being compressed any more. */
@@ -364,13 +239,7 @@ export class ChunkBuilder {
 
   /** Returns handles through which a query reads the cut blocks, in order, and then the head. */
   handles(lease?: ReadLease): BlockHandle[] {
-    const spilled = this.#spilledSymbols;
-    const symbols = spilled === undefined ? this.#symbols.list : () => spilled.load();
-    // Leasing the many partial blocks would cost more than reusing their small buffers saves.
-    const minLeasedSize = this.#cutsEarly ? this.#options.blockSize / 2 : 0;
-    const handles = this.#blocks.list.map((block) =>
-      block.handle(symbols, block.uncompressedSize < minLeasedSize ? undefined : lease),
-    );
+    const handles = this.#blocks.list.map((block) => block.handle(this.#symbols.list, lease));
     if (this.#head.rows > 0) handles.push(this.#head.handle(lease));
     return handles;
   }
@@ -388,28 +257,30 @@ export class ChunkBuilder {
 
   /**
    * Encodes the chunk and its head for a checkpoint. With an asynchronous codec, await `settle`
-   * first. A spilled chunk must be loaded.
+   * first.
    */
   toCheckpoint(): ChunkCheckpoint {
     const head = encodeHead(this.#head, this.#options.format);
     return { data: this.#blocks.writeForCheckpoint(this.#symbols, this.#options), head };
   }
 
-  async #closeAsync(maybeYield?: MaybeYield): Promise<Uint8Array> {
-    await this.seal(maybeYield);
-    return this.#write();
+  /** Encodes `smallContent` for a checkpoint, as a chunk of one uncompressed block. */
+  encodeSmallContent(): Uint8Array {
+    const head = this.smallContent!;
+    const { rows, minTime, maxTime, size: uncompressedSize } = head;
+    return writeChunk({
+      format: this.#options.format,
+      encoding: ENCODINGS.none,
+      symbols: { count: this.#symbols.list.length, compressed: this.#symbols.encode() },
+      blocks: [{ rows, minTime, maxTime, uncompressedSize, compressed: head.payload() }],
+    });
   }
 
-  async #rearrange(maybeYield?: MaybeYield): Promise<void> {
+  async #closeAsync(maybeYield?: MaybeYield): Promise<Uint8Array> {
+    await this.settle();
     if (!this.#isOrdered()) await this.#rebuild(maybeYield);
-    if (!this.#hasBlocksToJoin) return;
-    const joined = new CutBlocks();
-    for (const parts of groupBlocksBySize(this.blocks, this.#options.blockSize)) {
-      joined.add(parts.length === 1 ? parts[0]! : await joinBlocks(parts, this.#options));
-      await maybeYield?.();
-    }
-    this.#blocks = joined;
-    this.#hasCompressedHeads = false;
+    await maybeYield?.();
+    return this.#write();
   }
 
   /**
@@ -420,7 +291,7 @@ export class ChunkBuilder {
    * their overlapping blocks are rebuilt.
    */
   async #rebuild(maybeYield?: MaybeYield): Promise<void> {
-    const rebuilt = new ChunkBuilder({ ...this.#options, cutsEarly: false });
+    const rebuilt = new ChunkBuilder(this.#options);
     const { targetSize } = this.#options;
     const isLarge = targetSize > 0 && 2 * this.#blocks.compressedSize > targetSize;
     // The blocks that are kept refer to symbols by index, so the table must be kept too.
@@ -454,24 +325,12 @@ export class ChunkBuilder {
   }
 
   #write(): Uint8Array | Promise<Uint8Array> {
-    if (this.isSpilled) return this.#writeSpilled();
     const recordSize = (chunk: Uint8Array) => {
       this.#closedSize = chunk.length;
       return chunk;
     };
     const chunk = this.#blocks.write(this.#symbols, this.#options);
-    if (!(chunk instanceof Promise)) return recordSize(chunk);
-    this.#isEncoding = true;
-    return chunk.then(recordSize).finally(() => {
-      this.#isEncoding = false;
-    });
-  }
-
-  async #writeSpilled(): Promise<Uint8Array> {
-    const copy = await this.load();
-    const chunk = await copy.#write();
-    for (const block of copy.blocks) release(block.toCompressedBlock().compressed);
-    return chunk;
+    return chunk instanceof Promise ? chunk.then(recordSize) : recordSize(chunk);
   }
 
   /**
@@ -479,8 +338,6 @@ export class ChunkBuilder {
    * size), they may share a boundary timestamp.
    */
   #isOrdered(): boolean {
-    // A spilled chunk was sealed. If one timestamp fills several blocks, no rebuild separates them.
-    if (this.isSpilled) return true;
     return this.#blocks.areOrdered(!Number.isFinite(this.#options.blockSize));
   }
 }

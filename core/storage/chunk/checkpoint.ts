@@ -57,6 +57,7 @@ export function readCheckpoint(
 
 /** Encodes the rows of the head block, uncompressed. `format` is the chunk's format version. */
 export function encodeHead(head: HeadBlock | SmallHead, format: WrittenFormat): Uint8Array {
+  if (head.rows === 0) return encodeEmptyHead(format);
   const out = new ByteWriter(head.size + 16 * head.rows + 16);
   out.u8(format >= 4 ? HEAD_WITH_METADATA : HEAD_UNORDERED);
   out.uvarint(head.rows);
@@ -64,6 +65,10 @@ export function encodeHead(head: HeadBlock | SmallHead, format: WrittenFormat): 
   if (format < 4) out.raw(head.payload());
   else writeRows(out, head.block());
   return out.take();
+}
+
+export function encodeEmptyHead(format: WrittenFormat): Uint8Array {
+  return Uint8Array.of(format >= 4 ? HEAD_WITH_METADATA : HEAD_UNORDERED, 0);
 }
 
 /** Decodes a head's rows in time order. Empty input encodes an empty head and returns undefined. */

@@ -5,9 +5,7 @@
  * delays their reuse until the lease ends.
  */
 import { isPooled, returnBuffer } from "../../lib/bytes/buffer-pool.ts";
-import { release } from "../../lib/bytes/release.ts";
-import { concatBytes } from "../../lib/compress/concat.ts";
-import { type Block, sumRows } from "../../model/block.ts";
+import type { Block } from "../../model/block.ts";
 import { assert } from "../../model/errors.ts";
 import type { ReadLease } from "../../model/read-lease.ts";
 import { type Codecs, ENCODINGS, type Encoding } from "../../ports/codecs.ts";
@@ -15,7 +13,7 @@ import type { BlockHandle, CompressedRows } from "../../ports/log-source.ts";
 import { decodeBlock } from "./decode.ts";
 import { type CompressedBlock, writeChunk } from "./encode.ts";
 import { HeadBlock } from "./head.ts";
-import { MAX_BLOCK_ROWS, type WrittenFormat } from "./layout.ts";
+import type { WrittenFormat } from "./layout.ts";
 import { computeTimeBounds } from "./merge.ts";
 import type { SmallHead } from "./small-head.ts";
 import type { SymbolTable } from "./symbols.ts";
@@ -26,16 +24,6 @@ export interface BlockFormat {
   readonly encoding: Encoding;
   readonly codecs: Codecs;
 }
-
-/** Bytes that have been moved from memory to a file. */
-export interface SpilledBytes {
-  read(): Promise<Uint8Array>;
-}
-
-/** A chunk's symbols, or a function that loads them if they are spilled. */
-type SymbolSource = readonly string[] | (() => Promise<readonly string[]>);
-
-const NO_BYTES = new Uint8Array(0);
 
 type BlockSummary = Omit<CompressedBlock, "compressed">;
 
@@ -50,8 +38,7 @@ interface PendingCompression {
 
 /**
  * One finished block, made from the chunk's open block (the head). Compression may be asynchronous.
- * The block keeps its raw payload until that ends, so it can be read throughout. A compressed block
- * can be spilled: its bytes then leave memory, and are read from a file whenever they are needed.
+ * The block keeps its raw payload until that ends, so it can be read throughout.
  */
 export class CutBlock {
   readonly rows: number;
@@ -60,7 +47,6 @@ export class CutBlock {
   readonly uncompressedSize: number;
   readonly #blockFormat: BlockFormat;
   #bytes: Uint8Array;
-  #spilled: SpilledBytes | undefined;
   #pending: PendingCompression | undefined;
   /**
    * Who controls the buffer. "owned": this block may return it to the pool. "shared": a reader
@@ -86,22 +72,6 @@ export class CutBlock {
 
   get isCompressed(): boolean {
     return this.#pending === undefined;
-  }
-
-  get isReleased(): boolean {
-    return this.#ownership === "released";
-  }
-
-  /** Frees the compressed bytes, of which `spilled` is a copy. Existing handles stay valid. */
-  spill(spilled: SpilledBytes): void {
-    this.#returnBuffer();
-    this.#bytes = NO_BYTES;
-    this.#spilled = spilled;
-  }
-
-  /** Returns an in-memory copy of a spilled block. */
-  async load(): Promise<CutBlock> {
-    return new CutBlock(this, await this.#spilled!.read(), this.#blockFormat);
   }
 
   /** Starts or retries compression. Returns a promise while it is in progress. */
@@ -130,7 +100,6 @@ export class CutBlock {
   toCompressedBlock(): CompressedBlock {
     assert(this.isCompressed, "a block is still being compressed");
     assert(this.#ownership !== "released", "a block was already released");
-    assert(this.#spilled === undefined, "a block is spilled");
     const { rows, minTime, maxTime, uncompressedSize } = this;
     return { rows, minTime, maxTime, uncompressedSize, compressed: this.#bytes };
   }
@@ -139,7 +108,7 @@ export class CutBlock {
    * Returns a handle that is valid during the lease, or indefinitely without one. `symbols` must be
    * those the block was written with, because reordering a chunk renumbers them.
    */
-  handle(symbols: SymbolSource, lease?: ReadLease): BlockHandle {
+  handle(symbols: readonly string[], lease?: ReadLease): BlockHandle {
     assert(this.#ownership !== "released", "a block was already released");
     // Bytes that are still being compressed cannot be leased.
     if (!this.isCompressed || !lease?.add(this.#bytes)) this.#ownership = "shared";
@@ -155,13 +124,8 @@ export class CutBlock {
     };
   }
 
-  read(symbols: SymbolSource): Block | Promise<Block> {
-    const content = this.#content(symbols);
-    if (content instanceof Promise) return content.then((loaded) => this.#decode(loaded));
-    return this.#decode(content);
-  }
-
-  #decode({ compressed, ...rest }: CompressedRows): Block | Promise<Block> {
+  read(symbols: readonly string[]): Block | Promise<Block> {
+    const { compressed, ...rest } = this.#content(symbols);
     return decodeBlock(compressed, this, { ...rest, codecs: this.#blockFormat.codecs });
   }
 
@@ -169,24 +133,13 @@ export class CutBlock {
    * Returns the buffer to the pool once the last lease ends. No handle may be requested afterwards.
    */
   release(): void {
-    this.#returnBuffer();
-    this.#ownership = "released";
-  }
-
-  #returnBuffer(): void {
     // Until compression ends, the buffer belongs to the head block, which releases it.
     if (this.#ownership === "owned" && this.isCompressed && isPooled(this.#bytes))
       returnBuffer(this.#bytes);
+    this.#ownership = "released";
   }
 
-  async #loadContent(source: SymbolSource): Promise<CompressedRows> {
-    const symbols = typeof source === "function" ? await source() : source;
-    return (await this.load()).#content(symbols);
-  }
-
-  #content(symbols: SymbolSource): CompressedRows | Promise<CompressedRows> {
-    if (this.#spilled !== undefined || typeof symbols === "function")
-      return this.#loadContent(symbols);
+  #content(symbols: readonly string[]): CompressedRows {
     const { format, encoding } = this.#blockFormat;
     // The reader now has the head's buffer, so it must not be released when compression ends.
     if (this.#pending !== undefined) this.#pending.head = undefined;
@@ -197,49 +150,6 @@ export class CutBlock {
       symbols,
     };
   }
-}
-
-/** Groups consecutive blocks, ending each group once it has `blockSize` uncompressed bytes. */
-export function groupBlocksBySize(blocks: readonly CutBlock[], blockSize: number): CutBlock[][] {
-  const groups: CutBlock[][] = [];
-  for (const block of blocks) {
-    const group = groups.at(-1);
-    const hasRoom =
-      group !== undefined &&
-      sumSizes(group) < blockSize &&
-      sumRows(group) + block.rows <= MAX_BLOCK_ROWS;
-    if (hasRoom) group.push(block);
-    else groups.push([block]);
-  }
-  return groups;
-}
-
-/** Joins compressed blocks of one chunk that are in time order, by concatenating their payloads. */
-export async function joinBlocks(
-  parts: readonly CutBlock[],
-  blockFormat: BlockFormat,
-): Promise<CutBlock> {
-  const { codecs, encoding } = blockFormat;
-  const payloads: Uint8Array[] = [];
-  for (const part of parts) payloads.push((await part.read([])).text);
-  const payload = concatBytes(
-    payloads,
-    payloads.reduce((sum, { length }) => sum + length, 0),
-  );
-  const compressed = await codecs.compress(encoding, payload);
-  // Without compression, the payloads are the blocks' own bytes.
-  if (encoding !== ENCODINGS.none) for (const bytes of [...payloads, payload]) release(bytes);
-  const summary = {
-    rows: sumRows(parts),
-    minTime: parts[0]!.minTime,
-    maxTime: parts.at(-1)!.maxTime,
-    uncompressedSize: sumSizes(parts),
-  };
-  return new CutBlock(summary, compressed, blockFormat);
-}
-
-function sumSizes(blocks: readonly CutBlock[]): number {
-  return blocks.reduce((sum, { uncompressedSize }) => sum + uncompressedSize, 0);
 }
 
 /** The finished blocks of one chunk. Tracks their size and order, and encodes them for storage. */

@@ -253,8 +253,10 @@ function readMeta(cursor: ByteCursor, format: number): BlockMeta {
   return { rows, minTime, maxTime, offset, uncompressedSize, size: cursor.uvarint() };
 }
 
+const KNOWN_ENCODINGS = Object.values(ENCODINGS);
+
 export function parseEncoding(byte: number): Encoding {
-  const encoding = Object.values(ENCODINGS).find((candidate) => candidate === byte);
+  const encoding = KNOWN_ENCODINGS.find((candidate) => candidate === byte);
   if (encoding === undefined) throw new Corrupt(`chunk encoding is ${byte}`);
   return encoding;
 }

@@ -30,19 +30,13 @@ const NO_NUMBERS: Uint32Array = new Uint32Array(0);
 
 const SMALL_BUFFER_BYTES = 1024;
 const LARGE_BUFFER_BYTES = 16 << 10;
-/** The heads of slow streams are usually cut below this size, so larger buffers double again. */
+/** The heads of slow streams are usually spilled below this size, so larger buffers double again. */
 const BUSY_BUFFER_BYTES = 72 << 10;
 /** A head whose rows span less time than this belongs to a fast stream. */
 const FAST_FILL_NS = 60_000_000_000n;
 
 /** Whether a head's rows span more than a minute, which indicates a slow stream. */
-export function isSlowlyFilled({
-  minTime,
-  maxTime,
-}: {
-  minTime: bigint;
-  maxTime: bigint;
-}): boolean {
+function isSlowlyFilled({ minTime, maxTime }: { minTime: bigint; maxTime: bigint }): boolean {
   return maxTime - minTime > FAST_FILL_NS;
 }
 
@@ -312,7 +306,7 @@ let cachedViews = {
   text: toDataView(NO_BYTES),
 };
 
-function getViews({ times, text }: Block): { lanes: Uint32Array; text: DataView } {
+export function getViews({ times, text }: Block): { lanes: Uint32Array; text: DataView } {
   if (times !== cachedViews.times || text !== cachedViews.bytes) {
     const view = text === cachedViews.bytes ? cachedViews.text : toDataView(text);
     cachedViews = { times, bytes: text, lanes: toLanes(times), text: view };

@@ -19,7 +19,7 @@ function createBuilder(): ChunkBuilder {
 }
 
 /**
- * Appends rows and returns the distinct values that `headMemoryBytes` took. A single value means that
+ * Appends rows and returns the distinct values that `memoryBytes` took. A single value means that
  * no buffer had to grow.
  */
 function appendAndTrackMemory(builder: ChunkBuilder, count: number, line = LINE): Set<number> {
@@ -28,7 +28,7 @@ function appendAndTrackMemory(builder: ChunkBuilder, count: number, line = LINE)
   const sizes = new Set<number>();
   for (let row = 0; row < count; row++) {
     builder.append(rows, row);
-    sizes.add(builder.headMemoryBytes);
+    sizes.add(builder.memoryBytes);
   }
   return sizes;
 }

@@ -18,7 +18,7 @@ import { SymbolTable } from "./symbols.ts";
  */
 const row = fc.tuple(
   fc.constantFrom(-1n, 0n, 1n, 2n, 1_700_000_000_000_000_000n, 2n ** 63n - 1n),
-  fc.oneof(fc.constantFrom("", "a", "é"), fc.constantFrom("x".repeat(300), "y".repeat(1100))),
+  fc.oneof(fc.constantFrom("", "a", "é"), fc.constantFrom("x".repeat(300), "y".repeat(9000))),
   fc.array(fc.tuple(fc.constantFrom("k", "l"), fc.constantFrom("v", "w")), { maxLength: 3 }),
 );
 

@@ -1,20 +1,24 @@
 /**
  * A compact, immutable alternative to `HeadBlock` (the open block of a chunk) for a chunk's first
- * few rows. It holds only their encoded bytes, without columns. At high cardinality most streams
- * have one or two lines, for which a HeadBlock would need ten times the memory.
+ * rows. It holds only their encoded bytes, without columns. At high cardinality most streams have a
+ * few lines in memory, for which a HeadBlock would need several times as much.
+ *
+ * A head and its successors share an append-only buffer, so only the newest may be appended to.
  */
-import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block } from "../../model/block.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import { EMPTY_TAIL, splitRows } from "./decode-rows.ts";
-import { HeadBlock, writePairs } from "./head.ts";
+import { getViews, HeadBlock, writePairs } from "./head.ts";
 import { PAIR_SIZE, type WrittenFormat } from "./layout.ts";
 import { SymbolTable } from "./symbols.ts";
 
 /** Above these limits a HeadBlock is used. */
-const MAX_ROWS = 4;
-const MAX_SIZE = 1024;
+const MAX_ROWS = 48;
+const MAX_SIZE = 8192;
+/** Rows that arrive in larger batches are appended faster to a HeadBlock. */
+const MAX_BATCH_ROWS = 4;
+const GROWTH_FACTOR = 1.5;
 
 /** Scratch buffers, copied after each use. An encoded pair takes less than twice `PAIR_SIZE`. */
 const scratch = new ByteWriter(2 * MAX_SIZE);
@@ -33,7 +37,8 @@ export class SmallHead {
   readonly size: number;
   readonly minTime: bigint;
   readonly maxTime: bigint;
-  readonly #payload: Uint8Array;
+  readonly #buffer: Uint8Array;
+  readonly #length: number;
   readonly #format: WrittenFormat;
   readonly #symbols: SymbolTable;
 
@@ -44,10 +49,12 @@ export class SmallHead {
    */
   static tryAppend(
     previousHead: SmallHead,
-    { times, text, starts, ends, metadata }: Block,
+    block: Block,
     row: number,
     headFormat: HeadFormat,
   ): SmallHead | undefined {
+    if (block.rows - row > MAX_BATCH_ROWS) return undefined;
+    const { times, starts, ends, metadata } = block;
     const lineSize = ends[row]! - starts[row]!;
     const hasMetadata = metadata !== undefined && headFormat.format >= 4;
     const pairCount = hasMetadata ? metadata.pairStarts[row + 1]! - metadata.pairStarts[row]! : 0;
@@ -57,16 +64,23 @@ export class SmallHead {
     const maxTime = times[row]!;
     if (rows > 1 && maxTime <= previousHead.maxTime) return undefined;
     scratch.reset();
-    scratch.raw(previousHead.#payload);
-    scratch.varint64From(toLanes(times), row);
+    const { lanes, text } = getViews(block);
+    scratch.varint64From(lanes, row);
     scratch.uvarint(lineSize);
-    scratch.slice(text, starts[row]!, ends[row]!);
+    scratch.copy(text, starts[row]!, ends[row]!);
     if (hasMetadata) {
       const pairs = headFormat.symbols.internRow(metadata, row);
       scratch.slice(pairsScratch, 0, writePairs(pairsScratch, 0, pairs));
     } else if (headFormat.format >= 4) scratch.u16(EMPTY_TAIL);
     const minTime = rows > 1 ? previousHead.minTime : maxTime;
-    return new SmallHead({ rows, size, minTime, maxTime }, scratch.take(), headFormat);
+    const length = previousHead.#length + scratch.size;
+    let buffer = previousHead.#buffer;
+    if (length > buffer.length) {
+      buffer = new Uint8Array(Math.max(length, Math.ceil(GROWTH_FACTOR * buffer.length)));
+      buffer.set(previousHead.#buffer);
+    }
+    buffer.set(scratch.view(), previousHead.#length);
+    return new SmallHead({ rows, size, minTime, maxTime }, buffer, headFormat, length);
   }
 
   /**
@@ -78,37 +92,40 @@ export class SmallHead {
     headFormat: HeadFormat,
     upcomingRows: number,
   ): SmallHead | HeadBlock {
-    if (head.rows + upcomingRows > MAX_ROWS || head.size > MAX_SIZE) return head;
+    if (head.rows + upcomingRows > MAX_BATCH_ROWS || head.size > MAX_SIZE) return head;
     return new SmallHead(head, head.payload().slice(), headFormat);
   }
 
   private constructor(
     { rows, size, minTime, maxTime }: Pick<HeadBlock, "rows" | "size" | "minTime" | "maxTime">,
-    payload: Uint8Array,
+    buffer: Uint8Array,
     { format, symbols }: HeadFormat,
+    length = buffer.length,
   ) {
     this.rows = rows;
     this.size = size;
     this.minTime = minTime;
     this.maxTime = maxTime;
-    this.#payload = payload;
+    this.#buffer = buffer;
+    this.#length = length;
     this.#format = format;
     this.#symbols = symbols;
   }
 
   get memoryBytes(): number {
-    return this.#payload.length;
+    return this.#buffer.length;
   }
 
+  /** Returns a copy, because a view would permanently add an ArrayBuffer object to the buffer. */
   payload(): Uint8Array {
-    return this.#payload;
+    return this.#buffer.slice(0, this.#length);
   }
 
   /** Returns the rows in time order. Caching them would undo the memory saving. */
   block(): Block {
     const tail = this.#format >= 4 ? "sized-pairs" : "none";
     const { list: symbols } = this.#symbols;
-    return splitRows(this.#payload, { maxRows: this.rows, tail, symbols });
+    return splitRows(this.payload(), { maxRows: this.rows, tail, symbols });
   }
 
   handle(): BlockHandle {

@@ -30,18 +30,21 @@ export async function extractLines(runs: readonly Run[], pause: Pause): Promise<
   const parts: ParsedLines[] = [];
   for (const batch of splitByRows(runs)) {
     const part = await copyRuns(batch, pause);
-    if (!part.isComplete) break;
+    if (!part?.isComplete) break;
     parts.push(part);
   }
   return parts;
 }
 
-async function copyRuns(runs: readonly Run[], pause: Pause): Promise<ParsedLines> {
+/** Reading a whole spilled group for one run would cost more than parsing the lines. */
+async function copyRuns(runs: readonly Run[], pause: Pause): Promise<ParsedLines | undefined> {
+  const sources = runs.map(({ group }) => group.data?.lines);
+  if (sources.includes(undefined)) return undefined;
   const parser = new LineParser();
-  for (const { group, firstRow, rows } of runs) {
+  for (const [index, { firstRow, rows }] of runs.entries()) {
     const end = firstRow + rows;
     for (let row = firstRow; row < end; row += ROWS_BETWEEN_PAUSES) {
-      parser.copyRows(group.data.lines, row, Math.min(end, row + ROWS_BETWEEN_PAUSES));
+      parser.copyRows(sources[index]!, row, Math.min(end, row + ROWS_BETWEEN_PAUSES));
       await pause();
     }
   }

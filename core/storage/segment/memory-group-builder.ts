@@ -13,7 +13,13 @@ import { findRowKeys, pairKey } from "./id-keys.ts";
 import { IntList } from "./int-list.ts";
 import { LIST_ITEMS } from "./line-kernel.ts";
 import { LineParser, type Pause } from "./line-parser.ts";
-import { ID_SCHEME, MemoryGroup, type MetadataShape, TOO_MANY_IDS } from "./memory-group.ts";
+import {
+  ID_SCHEME,
+  MemoryGroup,
+  type MemoryGroupData,
+  type MetadataShape,
+  TOO_MANY_IDS,
+} from "./memory-group.ts";
 import { MAX_NAME_LENGTH, MAX_NAMES } from "./metadata-builder.ts";
 import { listStart, packRowLists, type RowCopier, toCodes } from "./row-lists.ts";
 import { FieldColumns, NO_SHAPE, type ParsedFields, ShapesBuilder } from "./shapes.ts";
@@ -49,7 +55,7 @@ export class MemoryGroupBuilder {
   readonly #keys = new IntList();
   readonly #keyEnds = new IntList();
   readonly #metadata = new MetadataShapes(this.#keys);
-  readonly #metadataCopiers = new Map<MemoryGroup, RowCopier>();
+  readonly #metadataCopiers = new Map<MemoryGroupData, RowCopier>();
   #lineBytes = 0;
 
   constructor(pause: Pause) {
@@ -91,14 +97,14 @@ export class MemoryGroupBuilder {
   }
 
   /** Copies the rows [first, end) of another group. Check `hasRoomFor` first. */
-  async copyRows(source: MemoryGroup, first: number, end: number): Promise<void> {
+  async copyRows(source: MemoryGroupData, first: number, end: number): Promise<void> {
     const copyMetadata = getOrInsert(this.#metadataCopiers, source, () =>
-      this.#metadata.createCopier(source.data.metadata),
+      this.#metadata.createCopier(source.metadata),
     );
     for (let row = first; row < end; row += COPY_STEP_ROWS) {
       const stepEnd = Math.min(end, row + COPY_STEP_ROWS);
       this.#copyTimesAndKeys(source, row, stepEnd);
-      this.#lines.copyRows(source.data.lines, row, stepEnd);
+      this.#lines.copyRows(source.lines, row, stepEnd);
       copyMetadata(row, stepEnd);
       await this.#pause();
     }
@@ -133,8 +139,8 @@ export class MemoryGroupBuilder {
     this.#lineBytes += lineBytes;
   }
 
-  #copyTimesAndKeys(source: MemoryGroup, first: number, end: number): void {
-    const { timestamps, lengths, idKeys } = source.data;
+  #copyTimesAndKeys(source: MemoryGroupData, first: number, end: number): void {
+    const { timestamps, lengths, idKeys } = source;
     let position = listStart(idKeys, first);
     for (let row = first; row < end; row++) {
       this.#addRow(timestamps.baseMs + timestamps.offsets[row]!, lengths[row]!);

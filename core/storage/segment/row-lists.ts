@@ -84,20 +84,20 @@ export function rowsWithItem(lists: RowLists, item: number): RowSet {
 export class ZoneIndex {
   readonly #lists: RowLists;
   readonly #zoneSize: number;
-  readonly #zonesByItem: Int32Array;
+  readonly zonesByItem: Int32Array;
 
-  /** All items are below `distinctItems`. */
-  constructor(lists: RowLists, distinctItems: number) {
+  /** All items are below `distinctItems`. `saved` is from an earlier index of the same lists. */
+  constructor(lists: RowLists, distinctItems: number, saved?: Int32Array) {
     this.#lists = lists;
     this.#zoneSize = Math.ceil(lists.items.length / ZONES);
-    this.#zonesByItem = new Int32Array(distinctItems);
-    for (let zone = 0; zone < ZONES; zone++) this.#addZone(zone);
+    this.zonesByItem = saved ?? new Int32Array(distinctItems);
+    if (saved === undefined) for (let zone = 0; zone < ZONES; zone++) this.#addZone(zone);
   }
 
   rowsWithAnyItem(wantedItems: readonly number[]): RowSet {
     const { items, counts } = this.#lists;
-    const distinctItems = this.#zonesByItem.length;
-    const zones = wantedItems.reduce((mask, item) => mask | this.#zonesByItem[item]!, 0);
+    const distinctItems = this.zonesByItem.length;
+    const zones = wantedItems.reduce((mask, item) => mask | this.zonesByItem[item]!, 0);
     if (zones === 0) return "none";
     const find =
       (distinctItems <= 1 << 16 ? createCodeFinder(wantedItems) : undefined) ??
@@ -116,7 +116,7 @@ export class ZoneIndex {
 
   #addZone(zone: number): void {
     const { items } = this.#lists;
-    const zonesByItem = this.#zonesByItem;
+    const zonesByItem = this.zonesByItem;
     const end = this.#getZoneEnd(zone);
     for (let position = zone * this.#zoneSize; position < end; position++)
       zonesByItem[items[position]!]! |= 1 << zone;

@@ -175,7 +175,7 @@ function withRowSelection(codecs: Codecs, rows: readonly number[], chunk: Uint8A
   };
 }
 
-function createInMemoryHandle(
+export function createInMemoryHandle(
   block: InMemoryBlock,
   { codecs, blockCodecs = codecs, stats }: OpenOptions,
 ): BlockHandle {
@@ -240,13 +240,7 @@ export function toBlockHandle(block: Block): BlockHandle {
  * the block was moved to disk to save memory, it is read back.
  */
 export async function toInMemoryBlock(handle: BlockHandle): Promise<InMemoryBlock> {
+  if (handle.load !== undefined) return await handle.load();
   const { minTime, maxTime, rows, bytes } = handle;
-  const content = handle.content!();
-  return {
-    minTime,
-    maxTime,
-    rows,
-    bytes,
-    content: content instanceof Promise ? await content : content,
-  };
+  return { minTime, maxTime, rows, bytes, content: handle.content!() };
 }

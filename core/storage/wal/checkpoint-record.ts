@@ -2,10 +2,10 @@
  * Encodes and decodes the record that saves one stream and its chunks in a WAL checkpoint. The
  * record is the type byte 3 followed by a protobuf message. The chunks' bytes are opaque here.
  */
-import { ProtoReader, ProtoWriter, WIRE } from "../../lib/bytes/proto.ts";
+import { ProtoReader, WIRE } from "../../lib/bytes/proto.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { uvarintSize } from "../../lib/bytes/varint.ts";
-import type { ByteWriter } from "../../lib/bytes/writer.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Label, Labels } from "../../model/labels.ts";
 import { RECORD } from "./layout.ts";
@@ -49,6 +49,10 @@ export interface CheckpointChunk {
   readonly data: Uint8Array;
   /** The encoded head block: the chunk's open block, which is not yet compressed. */
   readonly head: Uint8Array;
+  /** lokits only: it has blocks and an empty head, and need not be decoded by a replay. */
+  readonly isPart?: boolean | undefined;
+  /** lokits only: it is stored as one chunk with the part before it. */
+  readonly continues?: boolean | undefined;
 }
 
 /** Go's zero time, 0001-01-01T00:00:00Z, in Unix nanoseconds. */
@@ -77,6 +81,9 @@ const CHUNK_FIELD = {
   synced: 6,
   data: 7,
   head: 8,
+  // Other readers skip these fields, and store each part as a chunk.
+  isPart: 1001,
+  continues: 1002,
 } as const;
 
 /** Chunk bytes dominate the record, so sizes are computed first and the bytes are copied once. */
@@ -85,34 +92,36 @@ export function encodeCheckpointSeries(
   series: Omit<CheckpointSeries, "kind">,
 ): void {
   out.u8(RECORD.checkpoint);
-  const leadingFields = new ProtoWriter();
-  if (series.tenant !== "") leadingFields.string(SERIES_FIELD.tenant, series.tenant);
-  if (series.fingerprint !== 0n) leadingFields.int64(SERIES_FIELD.fingerprint, series.fingerprint);
-  for (const [name, value] of series.labels) {
-    leadingFields.message(SERIES_FIELD.labels, new ProtoWriter().string(1, name).string(2, value));
+  if (series.tenant !== "") writeString(out, SERIES_FIELD.tenant, series.tenant);
+  writeInt64(out, SERIES_FIELD.fingerprint, series.fingerprint);
+  for (const label of series.labels) {
+    smallMessage.reset();
+    writeString(smallMessage, 1, label[0]);
+    writeString(smallMessage, 2, label[1]);
+    writeMessage(out, SERIES_FIELD.labels, smallMessage);
   }
-  out.raw(leadingFields.take());
   for (const chunk of series.chunks) writeChunk(out, chunk);
-
-  const trailingFields = new ProtoWriter().message(SERIES_FIELD.to, encodeTimestamp(series.to));
-  if (series.lastLine.length > 0) trailingFields.bytes(SERIES_FIELD.lastLine, series.lastLine);
-  if (series.entryCount !== 0n) trailingFields.int64(SERIES_FIELD.entryCount, series.entryCount);
-  trailingFields.message(SERIES_FIELD.highestTime, encodeTimestamp(series.highestTime));
-  out.raw(trailingFields.take());
+  writeTimestamp(out, SERIES_FIELD.to, series.to);
+  writeBytes(out, SERIES_FIELD.lastLine, series.lastLine);
+  writeInt64(out, SERIES_FIELD.entryCount, series.entryCount);
+  writeTimestamp(out, SERIES_FIELD.highestTime, series.highestTime);
 }
 
+/** A checkpoint has millions of nested messages, for which a writer each would dominate its cost. */
+const smallMessage = new ByteWriter();
+const scalarFields = new ByteWriter();
+
 function writeChunk(out: ByteWriter, chunk: CheckpointChunk): void {
-  const fields = new ProtoWriter()
-    .message(CHUNK_FIELD.from, encodeTimestamp(chunk.from))
-    .message(CHUNK_FIELD.to, encodeTimestamp(chunk.to))
-    .message(CHUNK_FIELD.flushedAt, encodeTimestamp(chunk.flushedAt ?? GO_ZERO_TIME))
-    .message(CHUNK_FIELD.lastUpdated, encodeTimestamp(chunk.lastUpdated));
-  if (chunk.closed) fields.bool(CHUNK_FIELD.closed, true);
-  if (chunk.synced) fields.bool(CHUNK_FIELD.synced, true);
-  const scalarFields = fields.take();
+  scalarFields.reset();
+  writeTimestamp(scalarFields, CHUNK_FIELD.from, chunk.from);
+  writeTimestamp(scalarFields, CHUNK_FIELD.to, chunk.to);
+  writeTimestamp(scalarFields, CHUNK_FIELD.flushedAt, chunk.flushedAt ?? GO_ZERO_TIME);
+  writeTimestamp(scalarFields, CHUNK_FIELD.lastUpdated, chunk.lastUpdated);
+  for (const flag of ["closed", "synced", "isPart", "continues"] as const)
+    if (chunk[flag]) writeInt64(scalarFields, CHUNK_FIELD[flag], 1n);
   out.uvarint(bytesFieldTag(SERIES_FIELD.chunks));
-  out.uvarint(scalarFields.length + sizeOfBytes(chunk.data) + sizeOfBytes(chunk.head));
-  out.raw(scalarFields);
+  out.uvarint(scalarFields.size + sizeOfBytes(chunk.data) + sizeOfBytes(chunk.head));
+  out.append(scalarFields);
   writeBytes(out, CHUNK_FIELD.data, chunk.data);
   writeBytes(out, CHUNK_FIELD.head, chunk.head);
 }
@@ -126,6 +135,23 @@ function sizeOfBytes(value: Uint8Array): number {
 /** A protobuf tag holds the field number above three bits of wire type. */
 function bytesFieldTag(field: number): number {
   return (field << 3) | WIRE.bytes;
+}
+
+function writeInt64(out: ByteWriter, field: number, value: bigint): void {
+  if (value === 0n) return;
+  out.uvarint((field << 3) | WIRE.varint);
+  out.uvarint64(value);
+}
+
+function writeString(out: ByteWriter, field: number, value: string): void {
+  out.uvarint(bytesFieldTag(field));
+  out.string(value);
+}
+
+function writeMessage(out: ByteWriter, field: number, message: ByteWriter): void {
+  out.uvarint(bytesFieldTag(field));
+  out.uvarint(message.size);
+  out.append(message);
 }
 
 function writeBytes(out: ByteWriter, field: number, value: Uint8Array): void {
@@ -186,6 +212,7 @@ function readChunk(field: ProtoReader): CheckpointChunk {
   let synced = false;
   let data = EMPTY;
   let head = EMPTY;
+  const extensions: { isPart?: boolean; continues?: boolean } = {};
   while (field.next()) {
     if (field.number === CHUNK_FIELD.from) from = readTimestamp(field.message());
     else if (field.number === CHUNK_FIELD.to) to = readTimestamp(field.message());
@@ -195,10 +222,12 @@ function readChunk(field: ProtoReader): CheckpointChunk {
     else if (field.number === CHUNK_FIELD.synced) synced = field.bool();
     else if (field.number === CHUNK_FIELD.data) data = field.bytes();
     else if (field.number === CHUNK_FIELD.head) head = field.bytes();
+    else if (field.number === CHUNK_FIELD.isPart) extensions.isPart = field.bool();
+    else if (field.number === CHUNK_FIELD.continues) extensions.continues = field.bool();
     else field.skip();
   }
   const flushed = flushedAt === GO_ZERO_TIME ? undefined : flushedAt;
-  return { from, to, flushedAt: flushed, lastUpdated, closed, synced, data, head };
+  return { from, to, flushedAt: flushed, lastUpdated, closed, synced, data, head, ...extensions };
 }
 
 function readLabel(field: ProtoReader): Label {
@@ -213,13 +242,12 @@ function readLabel(field: ProtoReader): Label {
 }
 
 /** google.protobuf.Timestamp: seconds, which may be negative, and nanoseconds, which may not. */
-function encodeTimestamp(time: bigint): ProtoWriter {
+function writeTimestamp(out: ByteWriter, field: number, time: bigint): void {
   const nanos = ((time % SECOND) + SECOND) % SECOND;
-  const seconds = (time - nanos) / SECOND;
-  const message = new ProtoWriter();
-  if (seconds !== 0n) message.int64(1, seconds);
-  if (nanos !== 0n) message.int64(2, nanos);
-  return message;
+  smallMessage.reset();
+  writeInt64(smallMessage, 1, (time - nanos) / SECOND);
+  writeInt64(smallMessage, 2, nanos);
+  writeMessage(out, field, smallMessage);
 }
 
 function readTimestamp(field: ProtoReader): bigint {

@@ -138,7 +138,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     return {
       ...queryOnce({ url }),
       pathUsage: async () => ({
-        "bytes spilled": await readMetric(url, "lokits_ingester_spilled_bytes"),
+        "bytes spilled": await readMetric(url, "lokits_ingester_spill_files_bytes"),
       }),
     };
   },

@@ -168,7 +168,8 @@ async function scanSpans(
     addTargets(localStreams[position]!, targets);
     if ((position + 1) % STREAMS_PER_STEP === 0) await pacer.step();
   }
-  const unreadDirect = await index.run(targets, undefined, direct);
+  const timeRange = { low: plan.scan.from, high: plan.scan.through - 1n };
+  const unreadDirect = await index.run(targets, timeRange, direct);
   const unreadStreams = listUnreadSpans(localStreams, targets).concat(
     await groupByStream(unreadDirect, plan, context),
   );

@@ -71,7 +71,7 @@ function findRow(run: IndexedRows, { baseMs, offsets }: Timestamps, ms: number):
 
 /**
  * Lists the candidate rows as a batch. With `timestamps`, it leaves out the rows outside a target's
- * extent or, in a log query, outside `timeRange`.
+ * extent or, if it has none, outside `timeRange`.
  */
 export function selectRows(
   candidates: Candidates,
@@ -90,7 +90,7 @@ export function selectRows(
     const target = targets[runIndex]!;
     let first = run.firstRow;
     let end = first + run.rows;
-    if (timestamps !== undefined && rangeMs !== undefined) {
+    if (timestamps !== undefined && rangeMs !== undefined && target.extent === undefined) {
       first = findRow(run, timestamps, rangeMs.first);
       end = findRow(run, timestamps, rangeMs.last + 1);
     }

@@ -168,7 +168,7 @@ export class IndexScan {
 
   /**
    * Aggregates the rows that the index can answer, and narrows each target's span to the rows that
-   * must still be read. A log query, whose targets have no `extent`, passes its `timeRange`.
+   * must still be read. `timeRange` applies to the targets that have no `extent`.
    * Returns what must still be read of `direct`, which must be empty if the index is bypassed.
    */
   async run(
@@ -314,7 +314,7 @@ export class IndexScan {
     for (const [index, reason] of textRows.reasons) {
       const unread = textRows.listRun(index, runs[index]!.firstRow);
       indexedLines -= unread.length;
-      narrower.keepForTextScan(targets[index]!, runs[index]!, unread, reason);
+      narrower.keepForTextScan(targets[index]!, runs[index]!, unread, reason, timestamps);
     }
     stats.indexedLines += Math.max(0, indexedLines);
   }

@@ -9,11 +9,13 @@
 
 import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import { addTextReason, type ScanStats } from "../../../model/stats.ts";
-import type { IndexedChunk, IndexedRows, RowSet } from "../../../ports/chunk-index.ts";
+import { nsToMsCeil } from "../../../model/time.ts";
+import type { IndexedChunk, IndexedRows, RowSet, Timestamps } from "../../../ports/chunk-index.ts";
 import type { StreamSpans } from "../../../ports/log-source.ts";
 import {
   deriveStoredSpan,
   type MemoryIndex,
+  type MsBounds,
   type RowSelection,
   type Span,
   type StoredSpan,
@@ -34,13 +36,17 @@ const REASON_NOT_STORED = "they are not stored";
 const ROW_LIST_BYTES = 100;
 const LISTED_ROW_BYTES = 8;
 
+interface MemorySelection extends MsBounds {
+  /** The selected rows of each run of an in-memory chunk. */
+  readonly rows: (readonly number[] | undefined)[];
+}
+
 export class SpanNarrower {
   readonly #memory: MemoryReservation;
   readonly #stats: ScanStats;
   /** Bitmaps are compact, which matters because all selections are in memory at the same time. */
   readonly #storedRows = new Map<ScanTarget, RowSet>();
-  /** The selected rows of each run of an in-memory chunk. */
-  readonly #memoryRows = new Map<ScanTarget, (readonly number[] | undefined)[]>();
+  readonly #memoryRows = new Map<ScanTarget, MemorySelection>();
 
   constructor(stats: ScanStats, memory: MemoryReservation) {
     this.#memory = memory;
@@ -53,6 +59,7 @@ export class SpanNarrower {
     run: IndexedRows,
     rows: readonly number[] | "all",
     reason: string,
+    timestamps?: Timestamps,
   ) {
     // A target without a span has direct runs (see direct-runs.ts).
     const span = target.span ?? (target as StreamSpans).spans[0]!;
@@ -67,8 +74,15 @@ export class SpanNarrower {
     this.#memory.reserve(
       ROW_LIST_BYTES + LISTED_ROW_BYTES * (rows === "all" ? run.rows : rows.length),
     );
-    const selection = this.#memoryRows.get(target) ?? [];
-    selection[span.indexed!.runs.indexOf(run)] =
+    const selection = this.#memoryRows.get(target) ?? {
+      rows: [],
+      firstMs: Infinity,
+      lastMs: -Infinity,
+    };
+    const { firstMs, lastMs } = findBounds(run, rows, timestamps);
+    selection.firstMs = Math.min(selection.firstMs, firstMs);
+    selection.lastMs = Math.max(selection.lastMs, lastMs);
+    selection.rows[span.indexed!.runs.indexOf(run)] =
       rows === "all" ? Array.from({ length: run.rows }, (_, row) => row) : rows;
     this.#memoryRows.set(target, selection);
   }
@@ -89,13 +103,13 @@ export class SpanNarrower {
     return [...this.#memoryRows]
       .filter(([{ span }]) => span === undefined)
       .map(([target, selection]) =>
-        toNewestSpan(target.stream, getDirectIndex(target as StreamSpans).select(selection)),
+        toNewestSpan(target.stream, getDirectIndex(target as StreamSpans).select(selection.rows)),
       );
   }
 
   #narrowInMemory(target: ScanTarget, index: MemoryIndex): Span | undefined {
     const selection = this.#memoryRows.get(target);
-    if (selection !== undefined) return index.select(selection);
+    if (selection !== undefined) return index.select(selection.rows, selection);
     if (!index.hasTail) return undefined;
     addTextReason(this.#stats, REASON_NOT_STORED);
     return index.select([]);
@@ -157,6 +171,17 @@ export class SpanNarrower {
     }
     return withSelection(span, chunk, selected, (work / rows) * estimateLineBytes(span));
   }
+}
+
+function findBounds(
+  run: IndexedRows,
+  rows: readonly number[] | "all",
+  timestamps?: Timestamps,
+): MsBounds {
+  if (rows === "all" || rows.length === 0 || timestamps === undefined)
+    return { firstMs: nsToMsCeil(run.minTime), lastMs: nsToMsCeil(run.maxTime) };
+  const toMs = (row: number) => timestamps.baseMs + timestamps.offsets[run.firstRow + row]!;
+  return { firstMs: toMs(rows[0]!), lastMs: toMs(rows.at(-1)!) };
 }
 
 function withSelection(

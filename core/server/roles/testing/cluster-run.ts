@@ -170,7 +170,11 @@ class ClusterRun {
     const { random, members } = this.#cluster;
     for (const { running } of members) void running?.server.squeezeMemory(2000);
     // A run has too few lines to fill any budget, so one ingester is left no room at all.
-    void random.pick(members).running?.server.ingester?.ingester.memory.relieve(0);
+    const ingester = random.pick(members).running?.server.ingester?.ingester;
+    // Without a working disk it would close its chunks, at other lines than its replicas.
+    if (random.chance(0.5))
+      for (const chunk of ingester?.instances().chunks() ?? []) chunk.closed = true;
+    void ingester?.memory.relieve(0);
     void this.#query(this.#pickRunning("querier"), true);
   }
 

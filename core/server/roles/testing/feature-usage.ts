@@ -39,7 +39,7 @@ export class FeatureUsage implements Meter {
 
   gauge(name: string, value: number): void {
     if (value === 0) return;
-    if (name === "lokits_ingester_spilled_bytes") this.#counts.spilled = 1;
+    if (name === "lokits_ingester_spill_files_bytes") this.#counts.spilled = 1;
     if (name === "lokits_live_segment_lines") this.#counts.indexedInMemory = 1;
   }
 

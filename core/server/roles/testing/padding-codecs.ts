@@ -1,15 +1,16 @@
 /** The codecs of the simulations, which are cheap and never wait for a thread. */
 
 import { concatBytes } from "../../../lib/compress/concat.ts";
-import type { Codecs } from "../../../ports/codecs.ts";
+import { type Codecs, ENCODINGS } from "../../../ports/codecs.ts";
 
 /**
  * Fake codecs that only add padding, so that the test can search stored bytes for a line's text.
  * Strong compression adds less padding, so that recompressing a chunk shrinks it.
  */
 export const CODECS: Codecs = {
-  compress: (_, bytes, options) => padded(bytes, options?.hard ? 1 : 64),
-  decompress: (_, bytes) => bytes.slice(bytes[0]),
+  compress: (encoding, bytes, options) =>
+    encoding === ENCODINGS.none ? bytes : padded(bytes, options?.hard ? 1 : 64),
+  decompress: (encoding, bytes) => (encoding === ENCODINGS.none ? bytes : bytes.slice(bytes[0])),
   gzip: () => {
     const pieces: Uint8Array[] = [];
     return {

@@ -11,6 +11,7 @@ import { newScanStats } from "../../../model/stats.ts";
 import { nsToMs, nsToMsCeil } from "../../../model/time.ts";
 import type { IndexAccess, IndexedChunk, RowGroup } from "../../../ports/chunk-index.ts";
 import { ENCODINGS } from "../../../ports/codecs.ts";
+import { createSpillFile } from "../../../sim/spill-file.ts";
 import { writeChunk } from "../../chunk/encode.ts";
 import { SymbolTable } from "../../chunk/symbols.ts";
 import { SegmentBuilder, type SegmentInput } from "../builder.ts";
@@ -145,7 +146,7 @@ async function indexInPieces(entries: readonly TestEntry[]) {
 export async function indexByMerging(chunks: Chunks): Promise<MemoryGroup> {
   const builder = new MemoryGroupBuilder(() => {});
   for (const { group, firstRow, rows } of (await Promise.all(chunks.map(indexInPieces))).flat())
-    await builder.copyRows(group, firstRow, firstRow + rows);
+    await builder.copyRows(await group.load(), firstRow, firstRow + rows);
   return await builder.finish();
 }
 
@@ -174,10 +175,25 @@ async function indexByCopying(chunks: Chunks): Promise<RowGroup> {
   return segment.find(inputs[0]!.fingerprint, inputs[0]!.ref)!.group;
 }
 
+/** Moves an in-memory group to a file. Its cache is too small to keep all sections. */
+async function spill(group: MemoryGroup): Promise<MemoryGroup> {
+  const cache = new MemoryCache().region("sections", { maxBytes: 16 << 10 });
+  await group.spill({ write: async (bytes) => createSpillFile(bytes), cache });
+  return group;
+}
+
+async function indexBySpilling(chunks: Chunks): Promise<RowGroup> {
+  const source = await spill(await indexByMerging(chunks));
+  const builder = new MemoryGroupBuilder(() => {});
+  await builder.copyRows(await source.load(), 0, source.rows);
+  return await spill(await builder.finish());
+}
+
 /** Every way in which chunks become a row group. */
 export const GROUP_BUILDERS: Record<string, (chunks: Chunks) => Promise<RowGroup>> = {
   stored: async (chunks) => (await indexChunks(chunks)).group,
   "merged in memory": indexByMerging,
+  "spilled, merged and spilled again": indexBySpilling,
   "flushed from memory": indexByFlushing,
   "copied from segments": indexByCopying,
 };

@@ -1,0 +1,375 @@
+/**
+ * A chunk of an ingester, which need not fit into memory. New rows go to a `ChunkBuilder`, called the
+ * buffer. `freeze` turns the buffer into a part (chunk-part.ts), which can move to a file, and the
+ * chunk stays open. `encode` assembles the parts into one chunk with blocks of the full size.
+ *
+ * A busy stream fills its chunk without a freeze, so its rows are compressed only once.
+ */
+
+import { BufferLease } from "../../lib/bytes/buffer-pool.ts";
+import type { Block } from "../../model/block.ts";
+import type { ReadLease } from "../../model/read-lease.ts";
+import type { BlockHandle } from "../../ports/log-source.ts";
+import { ChunkBuilder, type ChunkOptions, type MaybeYield } from "./builder.ts";
+import { type ChunkCheckpoint, encodeEmptyHead } from "./checkpoint.ts";
+import { ChunkPart, PartList } from "./chunk-part.ts";
+import { readTable } from "./decode.ts";
+import { MAX_BLOCKS_WITHOUT_TARGET_SIZE } from "./layout.ts";
+import { computeTimeBounds } from "./merge.ts";
+import type { SmallHead } from "./small-head.ts";
+
+/** The memory of a buffer's objects, and of the array that holds a part's bytes. */
+const SMALL_BUFFER_OVERHEAD_BYTES = 500;
+const BUFFER_OVERHEAD_BYTES = 1500;
+const PART_OVERHEAD_BYTES = 250;
+
+/** Compressing fewer bytes of rows saves too little for the fixed cost of a codec. */
+const MIN_COMPRESSED_BYTES = 2 << 10;
+/** Parts with fewer bytes of rows compress poorly, and cost more to find than to read. */
+const SMALL_PART_BYTES = 32 << 10;
+/** A join takes at least this many small parts, and multiplies the size of the largest by this. */
+const MIN_JOINED_PARTS = 6;
+const MIN_JOIN_GROWTH = 3;
+const READ_AHEAD_BYTES = 128 << 10;
+
+/**
+ * Replicas freeze at different times, so their parts differ in size, yet they should end a chunk at
+ * the same row. The size is therefore checked only when the bytes of the rows, on which they agree,
+ * pass a power of this factor.
+ */
+const SIZE_CHECK_FACTOR = 1.25;
+/** Between those checks, a chunk is full at this multiple of the target size. */
+const MAX_OVERSIZE_FACTOR = 1.5;
+
+/** A part or a buffer, as a checkpoint saves it. */
+export interface SavedRows extends ChunkCheckpoint {
+  readonly from: bigint;
+  readonly to: bigint;
+  readonly isPart?: boolean | undefined;
+}
+
+export class UnflushedChunk {
+  readonly #options: ChunkOptions;
+  #parts: PartList | undefined;
+  /** The former buffer, while it is being compressed. Its rows follow those of the parts. */
+  #frozen: ChunkBuilder | undefined;
+  #buffer: ChunkBuilder | undefined;
+  #freezing: Promise<void> | undefined;
+  /** The bytes of rows at which the size is checked next; 0 before the first freeze. */
+  #nextCheckBytes = 0;
+  #mayHavePartsInMemory = false;
+  #state: "new" | "encoding" | "encoded" | "released" = "new";
+
+  constructor(options: ChunkOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Restores a chunk from the result of `toCheckpoint`, in which all but the last element are parts.
+   * It keeps its original format, and the encoding of its buffer.
+   */
+  static fromCheckpoint(
+    saved: readonly SavedRows[],
+    defaults: Omit<ChunkOptions, "format">,
+  ): UnflushedChunk {
+    const last = saved.at(-1)!;
+    const table = readTable(last.data);
+    const { encoding } = last.isPart ? defaults : table;
+    const chunk = new UnflushedChunk({ ...defaults, format: table.format >= 4 ? 4 : 3, encoding });
+    if (!last.isPart) chunk.#buffer = ChunkBuilder.fromCheckpoint(last, defaults);
+    const parts = saved.filter(({ isPart }) => isPart);
+    if (parts.length === 0) return chunk;
+    chunk.#setParts(parts.map(({ data }) => new ChunkPart(data.slice())));
+    chunk.#planSizeCheck();
+    return chunk;
+  }
+
+  /** See `ChunkBuilder.preallocateFrom`. */
+  preallocateFrom(full: UnflushedChunk): void {
+    if (full.#buffer !== undefined) this.#ensureBuffer().preallocateFrom(full.#buffer);
+  }
+
+  get parts(): PartList | undefined {
+    return this.#parts;
+  }
+
+  get rows(): number {
+    return (this.#parts?.rows ?? 0) + (this.#frozen?.rows ?? 0) + (this.#buffer?.rows ?? 0);
+  }
+
+  /** Counted like `HeadBlock.size`. */
+  get rowBytes(): number {
+    const inBuffers = (this.#frozen?.rowBytes ?? 0) + (this.#buffer?.rowBytes ?? 0);
+    return (this.#parts?.rowBytes ?? 0) + inBuffers;
+  }
+
+  /** As in `ChunkBuilder`, except that a symbol counts once in each part. */
+  get uncompressedSize(): number {
+    const inParts = this.#parts === undefined ? 0 : this.#parts.rowBytes + this.#parts.symbolBytes;
+    return inParts + (this.#frozen?.uncompressedSize ?? 0) + (this.#buffer?.uncompressedSize ?? 0);
+  }
+
+  get compressedSize(): number {
+    const inBuffers = (this.#frozen?.compressedSize ?? 0) + (this.#buffer?.compressedSize ?? 0);
+    return (this.#parts?.size ?? 0) + inBuffers;
+  }
+
+  /** How full the chunk is, 1 for full. */
+  get utilization(): number {
+    const { targetSize, blockSize } = this.#options;
+    if (targetSize > 0) return this.compressedSize / targetSize;
+    return this.uncompressedSize / (MAX_BLOCKS_WITHOUT_TARGET_SIZE * blockSize);
+  }
+
+  /** The number of compressed blocks that are in no part. */
+  get bufferedBlocks(): number {
+    return (this.#frozen?.blocks.length ?? 0) + (this.#buffer?.blocks.length ?? 0);
+  }
+
+  /** The memory that a freeze would replace with a part. */
+  get bufferBytes(): number {
+    return measureBuffer(this.#frozen) + measureBuffer(this.#buffer);
+  }
+
+  /** The memory that is freed when all rows move to files. */
+  get memoryBytes(): number {
+    if (!this.#mayHavePartsInMemory) return this.bufferBytes;
+    let partBytes = 0;
+    for (const { file, size } of this.#parts!.list)
+      if (file === undefined) partBytes += PART_OVERHEAD_BYTES + size;
+    this.#mayHavePartsInMemory = partBytes > 0;
+    return this.bufferBytes + partBytes;
+  }
+
+  /** Returns the first and last timestamp, both inclusive. The chunk must not be empty. */
+  bounds(): { minTime: bigint; maxTime: bigint } {
+    const buffered = this.#buffer?.rows ? this.#buffer.bounds() : undefined;
+    if (buffered !== undefined && this.#nextCheckBytes === 0) return buffered;
+    const others = this.#frozen === undefined ? [] : [this.#frozen.bounds()];
+    if (buffered !== undefined) others.push(buffered);
+    return computeTimeBounds(others, this.#parts);
+  }
+
+  /** Whether the row fits. If not, the caller starts a new chunk. */
+  hasSpaceFor(rows: Block, row: number): boolean {
+    const buffer = this.#ensureBuffer();
+    if (!buffer.hasSpaceFor(rows, row)) return false;
+    if (this.#nextCheckBytes === 0) return true;
+    const { targetSize, blockSize } = this.#options;
+    const { rowBytes, compressedSize } = this;
+    if (targetSize <= 0) return rowBytes < MAX_BLOCKS_WITHOUT_TARGET_SIZE * blockSize;
+    if (rowBytes < this.#nextCheckBytes) return compressedSize < MAX_OVERSIZE_FACTOR * targetSize;
+    // The head is assumed to compress like the other rows.
+    const { headSize } = buffer;
+    const size = ((compressedSize - headSize) * rowBytes) / Math.max(1, rowBytes - headSize);
+    if (Math.min(size, compressedSize) * Math.sqrt(SIZE_CHECK_FACTOR) >= targetSize) return false;
+    this.#planSizeCheck();
+    return true;
+  }
+
+  /** Only a duplicate within the buffer's head is detected. Readers and `encode` drop the others. */
+  append(rows: Block, row: number): "appended" | "duplicate" {
+    return this.#ensureBuffer().append(rows, row);
+  }
+
+  /** Returns handles for all blocks, in the order of their rows' arrival. */
+  handles(lease?: ReadLease): BlockHandle[] {
+    const buffered = this.bufferedHandles(lease);
+    return this.#parts?.handles().concat(buffered) ?? buffered;
+  }
+
+  /** Returns the handles that follow those of the parts. */
+  bufferedHandles(lease?: ReadLease): BlockHandle[] {
+    const handles = this.#buffer?.handles(lease) ?? [];
+    return this.#frozen?.handles(lease).concat(handles) ?? handles;
+  }
+
+  /** The rows that are in no part, if they are few. See `ChunkBuilder.smallContent`. */
+  get smallBuffer(): SmallHead | undefined {
+    return this.#frozen === undefined ? this.#buffer?.smallContent : undefined;
+  }
+
+  /** Compresses the buffered rows into a part in memory. Rows may be appended and read meanwhile. */
+  freeze(): Promise<void> {
+    this.#freezing ??= this.#freeze().finally(() => {
+      this.#freezing = undefined;
+    });
+    return this.#freezing;
+  }
+
+  /** Whether no block is being compressed. */
+  get isSettled(): boolean {
+    return (this.#frozen?.isSettled ?? true) && (this.#buffer?.isSettled ?? true);
+  }
+
+  async settle(): Promise<void> {
+    await this.#frozen?.settle();
+    await this.#buffer?.settle();
+  }
+
+  /** Encodes the rows that the chunk has at the time of the call. It must be settled. */
+  async toCheckpoint(): Promise<SavedRows[]> {
+    const buffered = [this.#frozen, this.#buffer].flatMap((builder) => {
+      if (!builder?.rows) return [];
+      const { minTime: from, maxTime: to } = builder.bounds();
+      return { from, to, isPart: builder === this.#frozen, ...builder.toCheckpoint() };
+    });
+    const head = encodeEmptyHead(this.#options.format);
+    const parts = (this.#parts?.list ?? []).map(async (part): Promise<SavedRows> => {
+      return { from: part.minTime, to: part.maxTime, isPart: true, data: await part.read(), head };
+    });
+    return [...(await Promise.all(parts)), ...buffered];
+  }
+
+  /**
+   * Returns the chunk as it is stored, and a builder that describes it. No row may be appended from
+   * now on. Every call gives the same bytes, so that a repeated upload has the same key.
+   */
+  async encode(maybeYield?: MaybeYield): Promise<{ bytes: Uint8Array; stored: ChunkBuilder }> {
+    this.#state = "encoding";
+    try {
+      if (this.#freezing !== undefined) await this.#freezing;
+      // An earlier freeze has failed.
+      if (this.#frozen !== undefined) await this.#addPart(this.#frozen);
+      const isAssembled = this.#parts !== undefined;
+      const stored = isAssembled ? await this.#assemble(maybeYield) : this.#ensureBuffer();
+      const bytes = await stored.close(maybeYield);
+      if (isAssembled) releaseBlocks(stored);
+      return { bytes, stored };
+    } finally {
+      this.#state = "encoded";
+    }
+  }
+
+  /** Frees the buffer. Existing handles stay valid, but no new one may be requested. */
+  release(): void {
+    this.#state = "released";
+    if (this.#buffer !== undefined) releaseBlocks(this.#buffer);
+  }
+
+  #ensureBuffer(): ChunkBuilder {
+    this.#buffer ??= new ChunkBuilder(this.#options);
+    return this.#buffer;
+  }
+
+  #setParts(list: readonly ChunkPart[]): void {
+    this.#parts = new PartList(list, this.#options);
+    this.#mayHavePartsInMemory = true;
+  }
+
+  #planSizeCheck(): void {
+    const { rowBytes } = this;
+    let bytes = Math.max(1, this.#nextCheckBytes);
+    while (bytes <= rowBytes) bytes = Math.ceil(SIZE_CHECK_FACTOR * bytes);
+    this.#nextCheckBytes = bytes;
+  }
+
+  async #freeze(): Promise<void> {
+    if (this.#state === "encoding" || this.#state === "released") return;
+    // A frozen buffer is left over from a failure, and must become a part first.
+    if (this.#frozen === undefined) this.#detachBuffer();
+    if (this.#frozen !== undefined) await this.#addPart(this.#frozen);
+    // A join may reorder the symbols, which would change the result of `encode`. It is optional, and
+    // queries and flushes report a part that cannot be read.
+    if (this.#state === "new") await this.#joinSmallParts().catch(() => {});
+  }
+
+  #detachBuffer(): void {
+    const buffer = this.#buffer;
+    if (buffer?.rows) {
+      if (this.#nextCheckBytes === 0) this.#planSizeCheck();
+      if (buffer.smallContent !== undefined && buffer.rowBytes < MIN_COMPRESSED_BYTES) {
+        this.#appendPart(new ChunkPart(buffer.encodeSmallContent()));
+      } else {
+        buffer.cut();
+        this.#frozen = buffer;
+      }
+    }
+    this.#buffer = undefined;
+  }
+
+  #appendPart(part: ChunkPart): void {
+    this.#setParts((this.#parts?.list ?? []).concat(part));
+  }
+
+  async #addPart(frozen: ChunkBuilder): Promise<void> {
+    await frozen.settle();
+    this.#appendPart(toPart(frozen));
+    this.#frozen = undefined;
+  }
+
+  async #joinSmallParts(): Promise<void> {
+    const list = this.#parts?.list ?? [];
+    const first = findJoinStart(list);
+    if (first === undefined) return;
+    const joined = await this.#copy(new PartList(list.slice(first), this.#options).handles());
+    joined.cut();
+    await joined.settle();
+    this.#setParts(list.slice(0, first).concat(toPart(joined)));
+  }
+
+  async #assemble(maybeYield?: MaybeYield): Promise<ChunkBuilder> {
+    const { list } = this.#parts!;
+    if (list.length === 1 && !this.#buffer?.rows) {
+      const saved = { data: await list[0]!.read(), head: encodeEmptyHead(this.#options.format) };
+      if (readTable(saved.data).encoding === this.#options.encoding)
+        return ChunkBuilder.fromCheckpoint(saved, this.#options);
+    }
+    const lease = new BufferLease();
+    try {
+      return await this.#copy(this.handles(lease), maybeYield);
+    } finally {
+      lease.end();
+    }
+  }
+
+  async #copy(handles: readonly BlockHandle[], maybeYield?: MaybeYield): Promise<ChunkBuilder> {
+    const builder = new ChunkBuilder(this.#options);
+    for (let next = 0; next < handles.length; ) {
+      // Small parts are read together, so that they wait for the disk only once.
+      const reads: (Block | Promise<Block>)[] = [];
+      for (let bytes = 0; next < handles.length && bytes < READ_AHEAD_BYTES; next++) {
+        bytes += handles[next]!.bytes;
+        reads.push(handles[next]!.read());
+      }
+      for (const block of await Promise.all(reads))
+        for (let row = 0; row < block.rows; row++) builder.append(block, row);
+      await maybeYield?.();
+    }
+    return builder;
+  }
+}
+
+function measureBuffer(builder: ChunkBuilder | undefined): number {
+  if (builder === undefined) return 0;
+  const overheadBytes = builder.smallContent ? SMALL_BUFFER_OVERHEAD_BYTES : BUFFER_OVERHEAD_BYTES;
+  return overheadBytes + builder.memoryBytes;
+}
+
+/** Consumes a builder whose rows are all compressed. */
+function toPart(builder: ChunkBuilder): ChunkPart {
+  const part = new ChunkPart(builder.toCheckpoint().data);
+  releaseBlocks(builder);
+  return part;
+}
+
+function releaseBlocks({ blocks }: ChunkBuilder): void {
+  for (const block of blocks) block.release();
+}
+
+/** Returns the first of the trailing parts that are worth joining, if any are. */
+function findJoinStart(parts: readonly ChunkPart[]): number | undefined {
+  let start: number | undefined;
+  let totalBytes = 0;
+  let largestBytes = 0;
+  for (let index = parts.length - 1; index >= 0; index--) {
+    const { rows, rowBytes, symbolBytes } = parts[index]!;
+    const bytes = rows + rowBytes + symbolBytes;
+    if (bytes >= SMALL_PART_BYTES) break;
+    totalBytes += bytes;
+    largestBytes = Math.max(largestBytes, bytes);
+    if (parts.length - index >= MIN_JOINED_PARTS && totalBytes >= MIN_JOIN_GROWTH * largestBytes)
+      start = index;
+  }
+  return start;
+}
