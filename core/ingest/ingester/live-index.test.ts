@@ -12,6 +12,7 @@ import { rounds } from "../../../fixtures/rounds.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
+import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { blockOf, type TestEntry } from "../../logql/stages/testing/blocks.ts";
 import { sumRows } from "../../model/block.ts";
@@ -38,6 +39,7 @@ import { Ingester } from "./ingester.ts";
 import { DEFAULT_INGESTER, type IngesterSettings } from "./settings.ts";
 import { IngesterSource } from "./source.ts";
 import { SpillFiles } from "./spill-files.ts";
+import { listCopies } from "./stream-copies.ts";
 
 const START = 1_700_000_000_000_000_000n;
 /** Longer than any wait of the index. */
@@ -407,4 +409,20 @@ test("a purge takes stored lines out of the files that they share with open chun
   assert.doesNotMatch(await readFilesLater(), /topsecret/);
   assert.equal(await testbed.coveredRows(), 100);
   await checkSpan((await testbed.spans())[0]!, new Random(1));
+});
+
+test("a tenant with many streams is cut promptly only after a broad query of another process", async () => {
+  const testbed = new Testbed();
+  const { ingester, clock } = testbed;
+  for (let index = 0; index < 520; index++) await testbed.push(`app-${index}`, [entry(0)]);
+  await testbed.index();
+  assert.equal(await testbed.coveredRows(), 520);
+  await testbed.push("app-0", [entry(100)]);
+  await clock.advance(3000);
+  await ingester.liveIndex!.update();
+  assert.equal(await testbed.coveredRows(), 520);
+  const select = { tenant: SINGLE_TENANT, matchers: [], from: 0n, through: 2n * START };
+  await listCopies(ingester, select, new Pacer(clock));
+  await ingester.liveIndex!.update();
+  assert.equal(await testbed.coveredRows(), 521);
 });

@@ -91,6 +91,8 @@ interface TenantState {
   hasBacklog: boolean;
   lastCutMs: number;
   lastQueryMs: number;
+  /** Until then it is cut as often as a tenant with few streams. */
+  promptUntilMs: number;
   /** The running cut, which never rejects. */
   cutting: Promise<void> | undefined;
   cutPacer?: Pacer;
@@ -184,6 +186,16 @@ export class LiveIndex {
     this.#getTenant(instance).lastQueryMs = this.#deps.clock.ticksMs();
   }
 
+  /**
+   * A querier soon turns to other replicas, so its query cannot wait for `catchUp`. After a broad one,
+   * tails are kept short instead.
+   */
+  noteRemoteQuery(instance: Instance, streams: number): void {
+    this.noteQuery(instance);
+    const tenant = this.#getTenant(instance);
+    if (streams >= MANY_TAILS) tenant.promptUntilMs = tenant.lastQueryMs + QUERIED_FOR_MS;
+  }
+
   /** Runs the cuts and merges that are due, until `signal` aborts. Calls must not overlap. */
   async update(signal?: AbortSignal): Promise<void> {
     this.#signal = signal;
@@ -265,7 +277,7 @@ export class LiveIndex {
     if (!isQueried && tenant.isBulkLoading) return waitedMs >= BULK_CUT_INTERVAL_MS;
     const isQuiet = tenant.rowsSinceCut > 0 && tenant.rowsSinceCut < QUIET_ROWS;
     if (!isQueried && isQuiet) return waitedMs >= QUIET_CUT_INTERVAL_MS;
-    if (streamCount >= MANY_STREAMS)
+    if (streamCount >= MANY_STREAMS && this.#deps.clock.ticksMs() >= tenant.promptUntilMs)
       return tenant.rowsSinceCut >= MANY_STREAMS_CUT_ROWS || waitedMs >= CUT_INTERVAL_MS;
     const intervalMs = isQueried ? QUERIED_CUT_INTERVAL_MS : CUT_INTERVAL_MS;
     return tenant.rowsSinceCut >= CUT_ROWS || waitedMs >= intervalMs;
@@ -345,6 +357,7 @@ export class LiveIndex {
       isBulkLoading: false,
       // The tenant's first lines may have come from a WAL replay.
       hasBacklog: true,
+      promptUntilMs: Number.NEGATIVE_INFINITY,
       cutting: undefined,
       // Both times are backdated, so that a new tenant has already waited one interval and does not
       // count as queried.

@@ -48,7 +48,6 @@ export async function listCopies(
   const fromMs = Math.floor(nsToMsCeil(from) / ALIGNMENT_MS) * ALIGNMENT_MS;
   const endMs = Math.ceil((nsToMsCeil(through) + 1) / ALIGNMENT_MS) * ALIGNMENT_MS;
   const streams = [...instance.index.select(select.matchers)];
-  await ingester.liveIndex?.catchUp(instance, streams, select);
   const nowMs = ingester.deps.clock.ticksMs();
   const copies: StreamCopy[] = [];
   for (let position = 0; position < streams.length; position++) {
@@ -78,7 +77,7 @@ export async function listCopies(
     if (rank === 0) takeSnapshot(ingester, copy, select, nowMs);
     copies.push(copy);
   }
-  if (copies.length > 0) ingester.liveIndex?.noteQuery(instance);
+  if (copies.length > 0) ingester.liveIndex?.noteRemoteQuery(instance, copies.length);
   return copies;
 }
 
