@@ -40,3 +40,10 @@ test("printStage() prints a stage as Loki's error messages quote it", () => {
   check('| json lvl="level",city="user.geo-city"');
   check('| addr=ip("300.1.1.1")');
 });
+
+test("a regex with characters that backticks cannot hold survives printing", () => {
+  for (const escaped of ["\\u0000", "\\r", "`"]) {
+    const tree = parseQuery(`{a="b"} | level=~"x(${escaped})?"`);
+    assert.deepEqual(parseQuery(printExpr(tree)), tree);
+  }
+});

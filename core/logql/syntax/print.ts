@@ -137,11 +137,11 @@ function printFilter(filter: LabelFilter): string {
 
 /**
  * Like Loki, prints a `=~` regex in backticks. It uses double quotes instead if Loki would rewrite
- * the regex to a string test, or if the regex contains a backtick.
+ * the regex to a string test, or if backticks cannot hold one of its characters.
  */
 function printFilterMatcher(matcher: Matcher): string {
   const { name, op, value } = matcher;
-  if (op !== "=~" || value.includes("`") || lokiRewrite(value, "label") !== undefined) {
+  if (op !== "=~" || /[`\0\r\p{Cs}]/u.test(value) || lokiRewrite(value, "label") !== undefined) {
     return printMatcher(matcher);
   }
   return `${name}${op}\`${value}\``;
