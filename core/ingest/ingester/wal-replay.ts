@@ -9,7 +9,6 @@
  * (`counter`), so groups that the checkpoint already contains are skipped.
  */
 
-import { lineBytes } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
@@ -31,9 +30,8 @@ import type { InstanceMap } from "./instance.ts";
 import type { IngesterSettings } from "./settings.ts";
 import type { MemChunk, Stream } from "./stream.ts";
 
-/** The replayed bytes between memory checks, and their largest share of the ceiling. */
+/** The replayed bytes between memory checks. */
 const MEMORY_CHECK_BYTES = 8 << 20;
-const MEMORY_CHECK_FRACTION = 1 / 8;
 /**
  * A replay may exceed the memory for chunks by this factor, because no push or query runs yet. An
  * ingester that was full when it stopped can then start without the store.
@@ -100,9 +98,7 @@ export class Recovery {
   }
 
   #limitMemoryIfDue(): void | Promise<void> {
-    const ceiling = this.#deps.settings.wal.replayMemoryCeiling || Number.POSITIVE_INFINITY;
-    const checkBytes = Math.min(MEMORY_CHECK_BYTES, MEMORY_CHECK_FRACTION * ceiling);
-    if (this.#bytesSinceCheck > checkBytes || this.#deps.memory.isMeasurementDue)
+    if (this.#bytesSinceCheck > MEMORY_CHECK_BYTES || this.#deps.memory.isMeasurementDue)
       return this.#limitMemory();
   }
 
@@ -197,7 +193,7 @@ export class Recovery {
         if (stream.chunks.length > chunkCount)
           for (const chunk of stream.chunks) chunk.isReplayed = true;
         this.#entries += appended.count;
-        this.#bytesSinceCheck += lineBytes(rows);
+        this.#bytesSinceCheck += rows.text.length;
         stream.entryCount = Math.max(stream.entryCount, counter);
         instance.raiseCounter(stream.entryCount);
       }
