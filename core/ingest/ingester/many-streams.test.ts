@@ -158,7 +158,13 @@ test("checkpoints and flushes yield every few milliseconds", async () => {
     await push(numberRange(0, STREAMS));
     clock.resetMeasurements();
     if (work === "flush") await lifecycle.flush(1);
-    else await clock.advance(DEFAULT_INGESTER.wal.checkpointDurationMs);
+    else {
+      await clock.advance(DEFAULT_INGESTER.wal.checkpointDurationMs);
+      // The checkpoint has only begun, and stopping waits for it.
+      clock.resetMeasurements();
+      await lifecycle.stop({ flush: false });
+      assert.ok((await disk.list("")).includes("checkpoint.000000"));
+    }
     assert.ok(clock.yields >= 10, `${work}: ${clock.yields} turns`);
     assert.ok(clock.longestMs < 10, `${work}: ${clock.longestMs} ms without a turn`);
   }
