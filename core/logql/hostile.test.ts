@@ -396,9 +396,14 @@ test("100,000 label sets hit the series and memory limits", async () => {
   await assertLimitExceeded(counted, "max_query_series", { entries, params: instantParams });
   await assertLimitExceeded(`sum by (id) (${counted})`, "max_query_series", { entries });
   const memory = { maxQueryMemoryBytes: 10_000_000 };
-  await assertLimitExceeded(`count(${counted})`, "max_query_memory_bytes", {
+  await assertLimitExceeded(`topk(1, ${counted})`, "max_query_memory_bytes", {
     entries,
     limits: memory,
+  });
+  // Series whose labels no result shows keep only a hash, which is charged too.
+  await assertLimitExceeded(`count(${counted})`, "max_query_memory_bytes", {
+    entries,
+    limits: { maxQueryMemoryBytes: 5_000_000 },
   });
   // Log queries have no series limit, and an aggregation to one series stays within it.
   assert.equal(
