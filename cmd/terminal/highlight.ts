@@ -48,7 +48,7 @@ export class Highlighter {
 
   #highlightMatches(line: string): string {
     const matches = this.#patterns
-      .flatMap((pattern) => [...pattern.matchAll(line)])
+      .flatMap((pattern) => pattern.findAll(line))
       .filter(({ start, end }) => end > start)
       .sort((a, b) => a.start - b.start);
     let out = "";

@@ -154,14 +154,14 @@ const LOOKING_AHEAD: readonly (readonly [pattern: string, text: (size: number) =
   ["x*?(?:x*z)?", (size) => "x".repeat(size)],
 ];
 
-test("matchAll() takes linear time for patterns that scan far ahead", () => {
+test("scan() takes linear time for patterns that scan far ahead", () => {
   for (const [source, make] of LOOKING_AHEAD) {
     const regex = compileRegex(source);
     const work = (size: number) => {
       const input = make(size);
       return () => {
         let count = 0;
-        for (const _ of regex.matchAll(input)) count += 1;
+        for (const match = regex.scan(input); match.next(); ) count += 1;
         assert.ok(count >= size / 2, source);
       };
     };

@@ -98,8 +98,9 @@ export class TextSearch {
   /** The live instructions of each DFA state. */
   readonly liveSets: readonly InstructionSet[];
   readonly #finder: Finder;
-  /** Ordered from right to left. Most texts have one segment. */
+  /** The segments after the current one, from right to left. Most texts have none. */
   readonly #segments: Segment[] = [];
+  #segment: Segment;
 
   constructor(finder: Finder, text: string) {
     this.text = text;
@@ -107,10 +108,17 @@ export class TextSearch {
     this.liveSets = finder.dfa.liveSets;
     this.#finder = finder;
     this.#scanBackwards();
+    this.#segment = this.#segments.pop()!;
   }
 
   /** Returns the leftmost match at or after `from`, which must ascend between calls. */
   find(from: number): RegexMatch | undefined {
+    const bounds = this.findBounds(from);
+    return bounds && { start: bounds[0]!, end: bounds[1]!, groups: sliceGroups(this.text, bounds) };
+  }
+
+  /** Like `find`, but returns the offsets of the groups, in an array that the next search reuses. */
+  findBounds(from: number): Int32Array | undefined {
     const { text, states, liveSets } = this;
     const { entryInstruction, tracer } = this.#finder;
     let segmentEnd = -1;
@@ -118,7 +126,7 @@ export class TextSearch {
       if (position > segmentEnd) segmentEnd = this.loadSegmentAt(position);
       const state = states[position]!;
       const startsMatch = state !== NO_STATE && hasInstruction(liveSets[state]!, entryInstruction);
-      if (startsMatch) return tracer.matchAt(position, this);
+      if (startsMatch) return tracer.matchAt(position, this, segmentEnd);
     }
     return undefined;
   }
@@ -126,13 +134,13 @@ export class TextSearch {
   /** Makes the states of the segment around a position valid, and returns the segment's end. */
   loadSegmentAt(position: number): number {
     // Positions only ascend, so the segments to the left are no longer needed.
-    while (position > this.#segments.at(-1)!.end) this.#segments.pop();
-    const segment = this.#segments.at(-1)!;
+    while (position > this.#segment.end) this.#segment = this.#segments.pop()!;
+    const segment = this.#segment;
     if (segment.generation !== this.#finder.dfa.generation) this.#rescan(segment);
     return segment.end;
   }
 
-  /** Releases the buffer of states. Must be called after the last search. */
+  /** Offers the buffer of states for reuse. No search may follow. */
   close(): void {
     this.#finder.releaseStates(this.states);
   }
@@ -192,19 +200,15 @@ class MatchTracer {
     this.#lastTraversal = new Uint32Array(program.opcodes.length);
   }
 
-  /** The group bounds of the last match, valid until the next search. */
-  get bounds(): Int32Array {
-    return this.#bounds;
-  }
-
-  /** Returns the match that begins at `start`, where one must exist. */
-  matchAt(start: number, search: TextSearch): RegexMatch {
+  /** Returns the group bounds of the match that begins at `start`, where one must exist. */
+  matchAt(start: number, search: TextSearch, loadedEnd: number): Int32Array {
     const { text, states, liveSets } = search;
     const { opcodes, args, successors, hasEmptyLoop } = this.#program;
     const bounds = this.#bounds;
-    bounds.fill(-1);
+    // A call of `fill` costs more than tracing a short match.
+    for (let slot = 2; slot < bounds.length; slot++) bounds[slot] = -1;
     let position = start;
-    let segmentEnd = search.loadSegmentAt(position);
+    let segmentEnd = loadedEnd;
     let liveSet = liveSets[states[position]!]!;
     let instruction = this.#program.start;
     if (hasEmptyLoop) instruction = this.#advanceWithoutConsuming(instruction, position, liveSet);
@@ -228,7 +232,7 @@ class MatchTracer {
     }
     bounds[0] = start;
     bounds[1] = position;
-    return { start, end: position, groups: sliceGroups(text, bounds) };
+    return bounds;
   }
 
   /**
@@ -278,12 +282,15 @@ class MatchTracer {
 
 function sliceGroups(text: string, bounds: Int32Array): (string | undefined)[] {
   const groups: (string | undefined)[] = [];
-  for (let index = 0; index < bounds.length; index += 2) {
-    const start = bounds[index]!;
-    const end = bounds[index + 1]!;
-    groups.push(start < 0 || end < 0 ? undefined : text.slice(start, end));
-  }
+  for (let index = 0; 2 * index < bounds.length; index++)
+    groups.push(sliceGroup(text, bounds, index));
   return groups;
+}
+
+export function sliceGroup(text: string, bounds: Int32Array, index: number): string | undefined {
+  const start = bounds[2 * index]!;
+  const end = bounds[2 * index + 1]!;
+  return start < 0 || end < 0 ? undefined : text.slice(start, end);
 }
 
 /** A match's offsets in the text and its capture groups. */

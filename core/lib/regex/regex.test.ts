@@ -99,9 +99,9 @@ test("exec() returns undefined for a group that did not participate", () => {
   assert.equal(regex.exec("foo"), undefined);
 });
 
-test("matchAll() finds the same matches as Go's FindAll", () => {
+test("findAll() finds the same matches as Go's FindAll", () => {
   const check = (source: string, input: string, ...found: string[]) => {
-    const matches = [...compileRegex(source).matchAll(input)];
+    const matches = compileRegex(source).findAll(input);
     assert.deepEqual(
       matches.map(({ start, end }) => `${start}-${end}`),
       found,

@@ -6,9 +6,9 @@
 import { bytesEqual } from "../bytes/equal.ts";
 import type { Node } from "./ast.ts";
 import { Dfa } from "./dfa.ts";
-import type { RegexMatch } from "./finder.ts";
 import { Finder } from "./finder.ts";
 import { expandToLiteralSet } from "./literal-set.ts";
+import { BoundsCursor, type MatchCursor, NativeCursor } from "./match-cursor.ts";
 import { NativeRegex } from "./native.ts";
 import { getGroupNames, parseRegex } from "./parse.ts";
 import { compileProgram } from "./program.ts";
@@ -98,36 +98,23 @@ export class Regex {
     return this.#lazyFinder.findFirst(text)?.groups;
   }
 
-  /**
-   * Yields non-overlapping matches from left to right, in linear total time. An empty match may
-   * occur between any two characters, but not directly after another match.
-   */
-  *matchAll(text: string): Generator<RegexMatch> {
+  /** Returns a cursor over the matches in a text, which finds them all in linear total time. */
+  scan(text: string): MatchCursor {
     const native = this.#nativeFor(text);
-    if (native !== undefined) {
-      yield* iterateMatches(text, (from) => toMatch(native.find(text, from)));
-      return;
-    }
-    const search = this.#lazyFinder.startSearch(text);
-    try {
-      yield* iterateMatches(text, (from) => search.find(from));
-    } finally {
-      search.close();
-    }
+    return native === undefined ? this.scanBounds(text) : new NativeCursor(native, text);
   }
 
-  /**
-   * Yields each match as the start and end offsets of its groups, the whole match first, with -1
-   * for an unmatched group. The array is reused for the next match.
-   */
-  *matchBounds(text: string): Generator<Int32Array> {
-    const search = this.#lazyFinder.startSearch(text);
-    try {
-      for (const _ of iterateMatches(text, (from) => search.find(from)))
-        yield this.#lazyFinder.tracer.bounds;
-    } finally {
-      search.close();
-    }
+  /** Returns the offsets of all matches. */
+  findAll(text: string): { start: number; end: number }[] {
+    const found = [];
+    for (const match = this.scan(text); match.next(); )
+      found.push({ start: match.start, end: match.end });
+    return found;
+  }
+
+  /** Like `scan`, but slower, and the cursor also has the offsets of the groups. */
+  scanBounds(text: string): BoundsCursor {
+    return new BoundsCursor(this.#lazyFinder.startSearch(text));
   }
 
   get #lazyFinder(): Finder {
@@ -141,30 +128,6 @@ export class Regex {
     if (this.#native === undefined) this.#native = NativeRegex.tryCreate(this.#node) ?? null;
     return this.#native?.isSafeFor(text) ? this.#native : undefined;
   }
-}
-
-/** Iterates over successive matches like Go's FindAll. */
-function* iterateMatches(
-  text: string,
-  find: (from: number) => RegexMatch | undefined,
-): Generator<RegexMatch> {
-  let lastEnd = -1;
-  for (let from = 0; from <= text.length; ) {
-    const match = find(from);
-    if (match === undefined) return;
-    const { start, end } = match;
-    // Skip an empty match that directly follows the previous match.
-    if (end > start || end !== lastEnd) yield match;
-    lastEnd = end;
-    const rune = text.codePointAt(end) ?? 0;
-    // If the match made no progress, advance by one character.
-    from = end > from ? end : from + (rune > 0xffff ? 2 : 1);
-  }
-}
-
-function toMatch(found: RegExpExecArray | null): RegexMatch | undefined {
-  if (found === null) return undefined;
-  return { start: found.index, end: found.index + found[0].length, groups: found };
 }
 
 /**

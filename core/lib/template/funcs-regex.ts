@@ -2,13 +2,13 @@
  * Counts and replaces regex matches for template functions, like Go's regexp package. The work is
  * charged to the template's budget.
  */
-import type { RegexMatch } from "../regex/finder.ts";
 import type { Regex } from "../regex/regex.ts";
 import { checkSize, type TemplateBudget } from "./limits.ts";
 
 export function countMatches(regex: Regex, text: string, budget: TemplateBudget): number {
   let count = 0;
-  for (const _ of findMatches(regex, text, budget)) count += 1;
+  budget.chargeStep(text.length);
+  for (const match = regex.scan(text); match.next(); count++) budget.chargeMatch();
   return count;
 }
 
@@ -24,32 +24,29 @@ export function replaceMatches(
 ): string {
   const isPlain = options.literal || !replacement.includes("$");
   const parts = isPlain ? [replacement] : parseReplacement(replacement, regex.groupNames);
-  let out = "";
+  const pieces: string[] = [];
+  let size = 0;
   let offset = 0;
-  for (const match of findMatches(regex, text, options.budget)) {
-    out += text.slice(offset, match.start) + expand(parts, match);
-    checkSize(out.length);
+  options.budget.chargeStep(text.length);
+  for (const match = regex.scan(text); match.next(); ) {
+    options.budget.chargeMatch();
+    pieces.push(text.slice(offset, match.start));
+    size += match.start - offset;
+    for (let index = 0; index < parts.length; index++) {
+      const part = parts[index]!;
+      const piece = typeof part === "string" ? part : match.group(part);
+      if (!piece) continue;
+      pieces.push(piece);
+      size += piece.length;
+    }
+    checkSize(size);
     offset = match.end;
   }
-  return offset === 0 && out === "" ? text : out + text.slice(offset);
-}
-
-function* findMatches(regex: Regex, text: string, budget: TemplateBudget): Generator<RegexMatch> {
-  budget.chargeStep(text.length);
-  for (const match of regex.matchAll(text)) {
-    budget.chargeMatch();
-    yield match;
-  }
+  return pieces.length === 0 ? text : pieces.join("") + text.slice(offset);
 }
 
 /** Literal text, or the number of a capture group. */
 type Part = string | number;
-
-function expand(parts: readonly Part[], { groups }: RegexMatch): string {
-  let out = "";
-  for (const part of parts) out += typeof part === "string" ? part : (groups[part] ?? "");
-  return out;
-}
 
 /**
  * Matches a group reference. `$name` takes the longest possible name, and an unknown group expands

@@ -2,7 +2,6 @@
 
 import { GoError } from "../../go/go-error.ts";
 import { quote } from "../../go/quote.ts";
-import type { RegexMatch } from "../../regex/finder.ts";
 import type { Regex } from "../../regex/regex.ts";
 import { escapeRegex } from "../../text/escape-regex.ts";
 import { type CallContext, define, type FunctionTable } from "../functions.ts";
@@ -55,12 +54,12 @@ function mustCompile(pattern: string, context: CallContext): Regex {
 
 /** Returns the first `count` matches, or all if it is negative. */
 function findMatches(regex: Regex, text: string, count: number, { budget }: CallContext) {
-  const found: RegexMatch[] = [];
+  const found: { start: number; end: number }[] = [];
   budget.chargeStep(text.length);
   if (count === 0) return found;
-  for (const match of regex.matchAll(text)) {
+  for (const match = regex.scan(text); match.next(); ) {
     budget.chargeMatch();
-    found.push(match);
+    found.push({ start: match.start, end: match.end });
     if (found.length === count) break;
   }
   return found;
