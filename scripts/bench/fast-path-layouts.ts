@@ -146,7 +146,7 @@ function once<T>(create: () => T): () => T {
 }
 
 async function holdInMemory(entries: readonly Entry[], isIndexed: boolean): Promise<LogSource> {
-  const indexMemory = new MemoryBudget().holder("live_segments");
+  const indexMemory = isIndexed ? new MemoryBudget().holder("live_segments") : undefined;
   const ingester = new Ingester({ ...deps, indexMemory });
   await push([ingester], entries);
   await deps.clock.advance(61_000);

@@ -12,20 +12,23 @@ const MAX_CACHED_IDS = 256;
 export class BaseLabels {
   readonly labels: Labels;
   readonly #names: NameTable;
-  readonly #byName: ReadonlyMap<string, string>;
-  /** Values by name ID, filled on demand. */
-  readonly #values: (string | undefined)[] = [];
-  readonly #hashes: Int32Array;
+  #byName: ReadonlyMap<string, string> | undefined;
+  /** Values by name ID. Those of later names are added on demand. */
+  readonly #values: (string | undefined)[];
+  #hashes: number[] | undefined;
   #generation: number;
 
   constructor(labels: Labels, names: NameTable) {
     this.labels = labels;
     this.#names = names;
-    this.#byName = new Map(labels);
-    this.#hashes = Int32Array.from(labels, ([, value]) => hashText(value));
     this.#generation = names.generation;
     // Register the names, so that each has an ID.
-    for (const [name] of labels) names.id(name);
+    for (let index = 0; index < labels.length; index++) names.id(labels[index]![0]);
+    this.#values = new Array(Math.min(MAX_CACHED_IDS, names.size)).fill(undefined);
+    for (let index = 0; index < labels.length; index++) {
+      const id = names.id(labels[index]![0]);
+      if (id < MAX_CACHED_IDS) this.#values[id] = labels[index]![1];
+    }
   }
 
   get(id: number): string | undefined {
@@ -34,6 +37,7 @@ export class BaseLabels {
 
   /** A hash of the value of label `index`. */
   hash(index: number): number {
+    this.#hashes ??= this.labels.map(([, value]) => hashText(value));
     return this.#hashes[index]!;
   }
 
@@ -49,6 +53,7 @@ export class BaseLabels {
   }
 
   #lookUp(id: number): string | undefined {
+    this.#byName ??= new Map(this.labels);
     if (id >= MAX_CACHED_IDS) return this.#byName.get(this.#names.text(id));
     const end = Math.min(MAX_CACHED_IDS, this.#names.size);
     for (let next = this.#values.length; next < end; next++) {

@@ -1,7 +1,7 @@
 /**
  * Caches the final, sorted LabelSet of log entries (rows) that have passed a pipeline. Building a
- * set for every row would dominate a query. Each stream has its own cache, keyed by the row's
- * difference from the stream: the labels that were added or deleted.
+ * set for every row would dominate a query. A cache is keyed by the row's difference from its
+ * stream: the labels that were added or deleted.
  *
  * The cache has two levels. In the stream {app="x"}, `| logfmt` gives the lines `level=info` and
  * `level=warn`:
@@ -48,6 +48,7 @@ export class LabelSetCache {
   #lastShape: Shape | undefined;
   #lastEntry: Entry | undefined;
   #unchangedSet: LabelSet | undefined;
+  #unchangedBase: BaseLabels | undefined;
 
   /** The current row's difference. A deleted name is stored as `~id`, which is negative. */
   #ids = new Int32Array(64);
@@ -76,25 +77,35 @@ export class LabelSetCache {
     this.#lastEntry = undefined;
   }
 
-  /** Returns the interned set of the row's labels, after applying the projection. */
+  /**
+   * Returns the interned set of the row's labels, after applying the projection. With a `by`
+   * grouping, a row without an error may be of any stream.
+   */
   resolve(labels: LabelBuilder): LabelSet {
-    if (labels.isUnchanged && this.#unchangedSet !== undefined) return this.#unchangedSet;
+    if (labels.isUnchanged && this.#unchangedBase === labels.base) return this.#unchangedSet!;
     this.#collectDifference(labels);
     const shape = this.#getShape(labels.error !== "");
-    if (this.#lastEntry !== undefined && this.#matchesCurrentRow(this.#lastEntry, shape))
-      return this.#lastEntry.set;
+    if (this.#lastEntry === undefined || !this.#matchesCurrentRow(this.#lastEntry, shape))
+      this.#lastEntry = this.#findEntry(shape);
+    if (labels.isUnchanged) {
+      this.#unchangedSet = this.#lastEntry.set;
+      this.#unchangedBase = labels.base;
+    }
+    return this.#lastEntry.set;
+  }
+
+  #findEntry(shape: Shape): Entry {
+    this.#entryHash = 0;
+    for (let index = 0; index < this.#count; index++)
+      this.#entryHash = mixHash(this.#entryHash, this.#ids[index]!, this.#valueHash(index));
     let entry = this.#entries.get(this.#entryHash);
     while (entry !== undefined && !this.#matchesCurrentRow(entry, shape)) entry = entry.next;
-    entry ??= this.#addEntry(shape);
-    this.#lastEntry = entry;
-    if (labels.isUnchanged) this.#unchangedSet = entry.set;
-    return entry.set;
+    return entry ?? this.#addEntry(shape);
   }
 
   #collectDifference(labels: LabelBuilder): void {
     this.#count = 0;
     this.#shapeHash = 0;
-    this.#entryHash = 0;
     // An unchanged row has no difference, even if it has error details. A `by` grouping still
     // collects its labels below, because its shape takes none from the stream.
     if (labels.isUnchanged && this.#projection.kind !== "by") return;
@@ -149,7 +160,6 @@ export class LabelSetCache {
     this.#origins[this.#count] = origin;
     this.#values[this.#count++] = value;
     this.#shapeHash = mixHash(this.#shapeHash, id, origin);
-    this.#entryHash = mixHash(this.#entryHash, id, hash);
   }
 
   #grow(): void {

@@ -106,6 +106,7 @@ export class Extractor {
   readonly #keepsFailures: boolean;
   readonly #precompute: Precompute | undefined;
   readonly #metadataReader: MetadataReader | undefined;
+  #firstState: StreamState | undefined;
   readonly #streams = new WeakMap<StreamId, StreamExtractor>();
 
   constructor(aggregation: RangeAggregation, options: ExtractorOptions) {
@@ -131,7 +132,9 @@ export class Extractor {
     let extractor = this.#streams.get(stream);
     if (extractor === undefined) {
       const state = new StreamState(this.#runner, stream, this.#projection);
+      this.#firstState ??= state;
       extractor = new StreamExtractor(this.#runner, state, {
+        groupState: this.#projection.kind === "by" ? this.#firstState : state,
         valueSource: this.#valueSource,
         digester: this.#digester,
         metadataReader: this.#metadataReader,
@@ -146,6 +149,8 @@ export class Extractor {
 }
 
 interface ExtractorDeps {
+  /** Caches the label sets of rows without an error. A tiny stream would not repay its own cache. */
+  readonly groupState: StreamState;
   readonly valueSource: ValueSource;
   readonly digester: SeriesDigester | undefined;
   /** A reader of only the metadata names that the query needs, if those are known. */
@@ -162,6 +167,7 @@ interface ExtractorDeps {
 export class StreamExtractor {
   readonly #runner: StageRunner;
   readonly #state: StreamState;
+  readonly #groupState: StreamState;
   readonly #digester: SeriesDigester | undefined;
   readonly #metadataReader: MetadataReader | undefined;
   readonly #valueSource: ValueSource;
@@ -172,10 +178,19 @@ export class StreamExtractor {
   constructor(
     runner: StageRunner,
     state: StreamState,
-    { valueSource, digester, metadataReader, isInWindow, keepsFailures, precompute }: ExtractorDeps,
+    {
+      groupState,
+      valueSource,
+      digester,
+      metadataReader,
+      isInWindow,
+      keepsFailures,
+      precompute,
+    }: ExtractorDeps,
   ) {
     this.#runner = runner;
     this.#state = state;
+    this.#groupState = groupState;
     this.#digester = digester;
     this.#metadataReader = metadataReader;
     this.#valueSource = valueSource;
@@ -193,6 +208,7 @@ export class StreamExtractor {
   run(block: Block, rows: RowRange): Samples {
     this.#runner.trim();
     this.#state.refresh();
+    this.#groupState.refresh();
     const selection = this.#runner.select(block, rows);
     if (selection.count === 0) return NO_SAMPLES;
     const value = this.#valueSource;
@@ -261,7 +277,7 @@ export class StreamExtractor {
       throw new PipelineError(row.labels.error, state.sets.resolve(row.labels).key);
     }
     values[labels.length] = number;
-    labels.push(state.sets.resolve(row.labels));
+    labels.push((row.labels.error === "" ? this.#groupState : state).sets.resolve(row.labels));
   }
 }
 

@@ -133,23 +133,34 @@ export class StageRunner {
 /** A query's per-stream state, retained between blocks. */
 export class StreamState {
   readonly base: BaseLabels;
-  readonly sets: LabelSetCache;
-  readonly #names: NameTable;
+  readonly #runner: StageRunner;
+  readonly #projection: Projection;
+  #sets: LabelSetCache | undefined;
   #generation: number;
 
   constructor(runner: StageRunner, stream: StreamId, projection: Projection) {
-    this.#names = runner.names;
+    this.#runner = runner;
+    this.#projection = projection;
     this.#generation = runner.names.generation;
     this.base = new BaseLabels(stream.labels, runner.names);
-    this.sets = new LabelSetCache(this.base, runner.sets, runner.names, projection);
+  }
+
+  get sets(): LabelSetCache {
+    this.#sets ??= new LabelSetCache(
+      this.base,
+      this.#runner.sets,
+      this.#runner.names,
+      this.#projection,
+    );
+    return this.#sets;
   }
 
   /** Clears the caches if label names have been evicted, which invalidates their IDs. */
   refresh(): void {
-    if (this.#generation === this.#names.generation) return;
-    this.#generation = this.#names.generation;
+    if (this.#generation === this.#runner.names.generation) return;
+    this.#generation = this.#runner.names.generation;
     this.base.refresh();
-    this.sets.clear();
+    this.#sets?.clear();
   }
 }
 
