@@ -34,9 +34,6 @@ export const FIELD_OPTIONS = {
 export const MAX_COLUMNS = 64;
 export const MAX_ARGUMENT_BYTES = 1 << 16;
 
-/** Lines that are closer than this are copied together with the bytes between them. */
-const MAX_GAP_BYTES = 256;
-
 /** The dictionary codes of a window's rows. */
 export interface WindowCodes {
   readonly codes: Uint16Array;
@@ -46,6 +43,8 @@ export interface WindowCodes {
 
 interface KernelFunctions {
   startWindow(): void;
+  placeLines(first: number, last: number, address: number): number;
+  translateCodes(rows: number): void;
   clearColumn(rows: number, column: number): void;
   readFields(rows: number, caller: number, options: number, wanted: number): void;
   readPattern(rows: number, captures: number): void;
@@ -84,7 +83,7 @@ export class ExtractKernel {
   readonly #module: ScannerModule;
   readonly #distinct: Int32Array;
   readonly #textStart: number;
-  readonly #textLimit: number;
+  readonly #codeTable: Uint16Array;
   #textEnd = 0;
 
   constructor(module: ScannerModule) {
@@ -104,7 +103,7 @@ export class ExtractKernel {
     this.#module = module;
     this.#distinct = new Int32Array(buffer, constant("DISTINCT"), 2 * maxCodes);
     this.#textStart = constant("TEXT");
-    this.#textLimit = this.#textStart + constant("TEXT_BYTES");
+    this.#codeTable = new Uint16Array(buffer, constant("HASH_TABLE"), maxCodes);
   }
 
   clear(): void {
@@ -119,16 +118,19 @@ export class ExtractKernel {
    */
   addLines({ text, starts, ends }: Block, rows: Uint32Array, first: number): number {
     const last = Math.min(rows.length, first + this.starts.length - this.rows);
+    const endRow = this.rows + last - first;
+    gatherInto(this.starts, this.rows, starts, rows.subarray(first, last));
+    gatherInto(this.ends, this.rows, ends, rows.subarray(first, last));
     let index = first;
     while (index < last) {
       const from = starts[rows[index]!]!;
-      const shift = this.#textEnd - from;
-      const next = this.#addBounds(starts, ends, rows.subarray(index, last), shift);
+      const next = this.functions.placeLines(this.rows, endRow, this.#textEnd) - this.rows;
       if (next > 0) {
+        this.rows += next;
         index += next;
         const to = ends[rows[index - 1]!]!;
         this.text.set(text.subarray(from, to), this.#textEnd);
-        this.#textEnd = to + shift;
+        this.#textEnd += to - from;
       } else if (this.#textEnd === this.#textStart) {
         // The line is longer than a window.
         this.starts[this.rows++] = UNDECIDED_ROW;
@@ -136,26 +138,6 @@ export class ExtractKernel {
       } else break;
     }
     return index;
-  }
-
-  /** Adds the bounds of the leading rows that fit and lie together. Returns their number. */
-  #addBounds(starts: Uint32Array, ends: Uint32Array, rows: Uint32Array, shift: number): number {
-    const limit = this.#textLimit - shift;
-    const windowStarts = this.starts;
-    const windowEnds = this.ends;
-    const firstRow = this.rows;
-    let end = starts[rows[0]!]!;
-    let count = 0;
-    for (; count < rows.length; count++) {
-      const start = starts[rows[count]!]!;
-      if (start < end || start - end > MAX_GAP_BYTES) break;
-      end = ends[rows[count]!]!;
-      if (end > limit) break;
-      windowStarts[firstRow + count] = start + shift;
-      windowEnds[firstRow + count] = end + shift;
-    }
-    this.rows += count;
-    return count;
   }
 
   /**
@@ -182,9 +164,24 @@ export class ExtractKernel {
     };
   }
 
+  /** Replaces each code of the column that was interned last by its entry in the table. */
+  translateCodes(table: Uint16Array): void {
+    this.#codeTable.set(table);
+    this.functions.translateCodes(this.rows);
+  }
+
   /** Returns the code 2 for an empty value, and 3 for any other. */
   markPresence(column: number): Uint16Array {
     this.functions.markPresence(this.rows, column);
     return this.#codes.subarray(0, this.rows);
   }
+}
+
+/** Writes the values that a column has in the ascending `rows` to `out`, from `offset` on. */
+function gatherInto(out: Uint32Array, offset: number, column: Uint32Array, rows: Uint32Array) {
+  const first = rows[0]!;
+  if (rows[rows.length - 1] === first + rows.length - 1)
+    out.set(column.subarray(first, first + rows.length), offset);
+  else
+    for (let index = 0; index < rows.length; index++) out[offset + index] = column[rows[index]!]!;
 }

@@ -4,6 +4,20 @@
  */
 import type { Block } from "../../model/block.ts";
 
+let positions = new Uint32Array(0);
+
+/** Returns the numbers from 0 to `count - 1`, as a view of a shared array. */
+export function listPositions(count: number): Uint32Array {
+  if (positions.length < count) {
+    positions = new Uint32Array(count + (count >> 2));
+    for (let index = 0; index < positions.length; index++) positions[index] = index;
+  }
+  return positions.subarray(0, count);
+}
+
+/** From this many rows on, copying their numbers is faster than counting. */
+const MIN_COPIED_ROWS = 256;
+
 export class Selection {
   #rows: Uint32Array;
   #marks: Uint8Array;
@@ -21,7 +35,8 @@ export class Selection {
       this.#rows = new Uint32Array(this.count);
       this.#marks = new Uint8Array(this.count);
     }
-    for (let index = 0; index < this.count; index++) this.#rows[index] = first + index;
+    if (first === 0 && end >= MIN_COPIED_ROWS) this.#rows.set(listPositions(end));
+    else for (let index = 0; index < this.count; index++) this.#rows[index] = first + index;
   }
 
   row(index: number): number {

@@ -55,6 +55,12 @@ export function internCells(rows: i32, column: i32): i32 {
   return count;
 }
 
+/** Replaces each of the CODES by its entry in a table, which the caller has written to HASH_TABLE. */
+export function translateCodes(rows: i32): void {
+  for (let row = 0; row < rows; row++)
+    store<u16>(row << 1, load<u16>(<i32>load<u16>(row << 1, CODES) << 1, HASH_TABLE), CODES);
+}
+
 /** The flag counts too, because an unquoted logfmt value may have the bytes of an escape. */
 @inline
 function hasText(code: i32, start: i32, flaggedEnd: i32): bool {

@@ -13,6 +13,8 @@ export const MAX_COLUMNS = 64;
 export const TEXT_BYTES = 1 << 19;
 /** Vector loads and stores may run this far past the end of a region. */
 const PADDING = 64;
+/** Lines that are closer than this are copied together with the bytes between them. */
+const MAX_GAP_BYTES: u32 = 256;
 
 export const ARGUMENT = SCANNERS_END;
 const ARGUMENT_BYTES = 1 << 16;
@@ -43,6 +45,24 @@ let derivedEnd = DERIVED;
 
 export function startWindow(): void {
   derivedEnd = DERIVED;
+}
+
+/**
+ * Takes rows whose bounds are still offsets in the caller's text, and makes addresses of those that
+ * lie together and fit, if they are copied to `address`. Returns the row after them.
+ */
+export function placeLines(first: i32, last: i32, address: i32): i32 {
+  const from = lineStart(first);
+  let end = from;
+  for (let row = first; row < last; row++) {
+    const start = lineStart(row);
+    if (<u32>(start - end) > MAX_GAP_BYTES) return row;
+    end = lineEnd(row);
+    if (<u32>(end - from) > <u32>(TEXT + TEXT_BYTES - address)) return row;
+    store<i32>(row << 2, start - from + address, STARTS);
+    store<i32>(row << 2, end - from + address, ENDS);
+  }
+  return last;
 }
 
 /** Returns the address for a derived line of up to `size` bytes, or UNDECIDED if it may not fit. */

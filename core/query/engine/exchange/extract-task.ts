@@ -1,11 +1,12 @@
 /** Runs a task that parses the selected rows of some chunks into columns. */
 import { getExtractKernel } from "../../../lib/bytes/extract-kernel.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
+import { listPositions } from "../../../logql/stages/selection.ts";
 import type { Codecs } from "../../../ports/codecs.ts";
 import { type BlockHandle, NEEDS_NO_METADATA } from "../../../ports/log-source.ts";
 import { openSpan, readBlockOrWarn } from "../../../storage/store/open-span.ts";
 import type { ExtractedColumns } from "../operators/text/extracted-columns.ts";
-import { Extractor, type Lines, listPositions } from "../operators/text/extractor.ts";
+import { Extractor, type Lines } from "../operators/text/extractor.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import { BlockDecoder } from "../scan/block-decoder.ts";
 import type { ExtractResult, ExtractTask } from "./tasks.ts";

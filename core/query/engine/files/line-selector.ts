@@ -14,7 +14,7 @@ import { getAlternatives } from "../../../logql/stages/line-filter.ts";
 import { NameTable } from "../../../logql/stages/name-table.ts";
 import { compileNeedleSearch, type NeedleSearch } from "../../../logql/stages/needle-search.ts";
 import { logHints } from "../../../logql/stages/parser-hints.ts";
-import { compilePipeline, type MarkDropped, splitTail } from "../../../logql/stages/pipeline.ts";
+import { compilePipeline, splitTail } from "../../../logql/stages/pipeline.ts";
 import type { LokiStage } from "../../../logql/stages/reorder.ts";
 import { StageRunner } from "../../../logql/stages/stage-runner.ts";
 import { TRAITS } from "../../../logql/stages/traits.ts";
@@ -23,7 +23,7 @@ import type { Block, StreamId } from "../../../model/block.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import type { Labels } from "../../../model/labels.ts";
 import type { ByteSearch } from "../../../ports/byte-search.ts";
-import { createRowFilter } from "../operators/text/block-pipeline.ts";
+import { createRowSelector, type RowSelector } from "../operators/text/block-pipeline.ts";
 import { hasName, labelUsage, readsError, usedFields } from "../plan/label-usage.ts";
 import type { LogConsumer } from "../plan/physical.ts";
 import { splitLineFilters } from "../plan/rewrite.ts";
@@ -49,7 +49,9 @@ export class LineSelector {
   /** Runs the leading stages that need only the text, and extracts only the fields that they test. */
   readonly #runner: StageRunner;
   /** Each sees only the rows that those before it leave. */
-  readonly #rowFilters: readonly MarkDropped[];
+  readonly #earlySelectors: readonly RowSelector[];
+  /** Undefined if only line filters drop rows. */
+  readonly #selectRows: RowSelector | undefined;
   /** Returns the needles of the label filters, which depend on a stream's label names. */
   readonly #compileLabelNeedles: (labels: Labels) => NeedleSearch | undefined;
   readonly #labelNeedles = new Map<string, NeedleSearch | undefined>();
@@ -72,12 +74,10 @@ export class LineSelector {
     this.#needles = findRarestNeedles(stages, search);
     this.#needlesDecide = stages.length === 1 && this.#needles?.isExact === true;
     this.#prefilter = compilePrefilter(searches, search);
-    const compile = (stages: readonly Stage[]) =>
-      createRowFilter({ ...log, stages }, { search }) ?? [];
-    this.#rowFilters = listEarlyPipelines(stages)
-      .flatMap(compile)
-      .map(pauseWhileUseless)
-      .concat(compile(stages));
+    this.#earlySelectors = listEarlyPipelines(stages)
+      .flatMap((stages) => createRowSelector({ ...log, stages }, { search }) ?? [])
+      .map(pauseWhileUseless);
+    this.#selectRows = createRowSelector({ ...log, stages }, { search });
     this.#compileLabelNeedles = (labels) =>
       this.#prefilter === undefined
         ? compileLabelNeedles(labelPredicates, labels, search)
@@ -142,11 +142,11 @@ export class LineSelector {
     const base = this.#baseLabels;
     base.refresh();
     const block: Block = { rows: count, times: NO_TIMES, text, starts, ends };
-    const selection = runner.select(block, { first: 0, end: count });
-    for (const markDropped of this.#rowFilters)
-      selection.narrow(block, { mark: (...args) => markDropped(stream, ...args) }, false);
-    const rows = selection.view();
-    return runner.work.length === 0 ? rows : rows.filter((row) => runner.process(block, row, base));
+    let rows = runner.select(block, { first: 0, end: count }).view();
+    for (const select of this.#earlySelectors) rows = select(stream, block, rows, () => true);
+    return (
+      this.#selectRows?.(stream, block, rows, (row) => runner.process(block, row, base)) ?? rows
+    );
   }
 }
 
@@ -166,12 +166,13 @@ function listEarlyPipelines(stages: readonly LokiStage[]): Stage[][] {
   return pipelines;
 }
 
-function pauseWhileUseless(markDropped: MarkDropped): MarkDropped {
+function pauseWhileUseless(select: RowSelector): RowSelector {
   let buffersToSkip = 0;
-  return (stream, block, rows, marks) => {
-    if (rows.length < FAST_PATHS.textColumns.thresholds.minRows || buffersToSkip-- > 0) return;
-    markDropped(stream, block, rows, marks);
-    if (!marks.subarray(0, rows.length).includes(1)) buffersToSkip = BUFFERS_TO_SKIP;
+  return (stream, block, rows, test) => {
+    if (rows.length < FAST_PATHS.textColumns.thresholds.minRows || buffersToSkip-- > 0) return rows;
+    const kept = select(stream, block, rows, test);
+    if (kept.length === rows.length) buffersToSkip = BUFFERS_TO_SKIP;
+    return kept;
   };
 }
 

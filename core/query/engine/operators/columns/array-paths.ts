@@ -5,10 +5,11 @@
 import { getExtractKernel } from "../../../../lib/bytes/extract-kernel.ts";
 import { ByteWriter } from "../../../../lib/bytes/writer.ts";
 import type { PathStep } from "../../../../logql/stages/path-parser.ts";
+import { listPositions } from "../../../../logql/stages/selection.ts";
 import type { ByteSearch } from "../../../../ports/byte-search.ts";
 import { type Column, FIRST_VALUE, UNKNOWN } from "../../../../ports/chunk-index.ts";
 import { getPathName } from "../text/column-selector.ts";
-import { Extractor, listPositions } from "../text/extractor.ts";
+import { Extractor } from "../text/extractor.ts";
 import { flagUsedCodes } from "./tuples.ts";
 
 /** The code of a well-formed line. */

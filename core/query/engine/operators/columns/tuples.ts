@@ -97,9 +97,11 @@ export function refineTuples(
   tuples: Int32Array,
   count: number,
   rows: Uint32Array,
-  { codes, firstRow, classes, size }: Dimension,
+  dimension: Dimension,
 ): number {
+  const { codes, firstRow, classes, size } = dimension;
   if (size === 1 || count === rows.length) return count;
+  if (count === 1) return numberClasses(tuples, rows, dimension);
   if (count * size <= CELLS_PER_ROW * rows.length) {
     // Each cell holds a new tuple's ID plus 1, so that 0 can mean a combination not yet seen.
     const table = new Int32Array(count * size);
@@ -122,6 +124,23 @@ export function refineTuples(
     tuples[position] = tuple;
   }
   return table.size;
+}
+
+/** The first subdivision, and for many queries the only one. */
+function numberClasses(
+  tuples: Int32Array,
+  rows: Uint32Array,
+  { codes, firstRow, classes, size }: Dimension,
+): number {
+  const ids = new Int32Array(size).fill(-1);
+  let count = 0;
+  for (let position = 0; position < rows.length; position++) {
+    const found = classes[codeAt(codes, rows[position]! - firstRow)]!;
+    let id = ids[found]!;
+    if (id < 0) id = ids[found] = count++;
+    tuples[position] = id;
+  }
+  return count;
 }
 
 /** Returns the position of each tuple's first row. Tuples are numbered in that order. */

@@ -10,6 +10,7 @@ import { utf8 } from "../../../../lib/bytes/text.ts";
 import { runStepsSync } from "../../../../lib/concurrency/steps.ts";
 import { metadataName } from "../../../../lib/labels/metadata-name.ts";
 import type { MarkDropped } from "../../../../logql/stages/pipeline.ts";
+import { listPositions } from "../../../../logql/stages/selection.ts";
 import type { LogExpr } from "../../../../logql/syntax/ast.ts";
 import type { Block, MetadataColumn, StreamId } from "../../../../model/block.ts";
 import { FAST_PATHS } from "../../../../model/fast-paths.ts";
@@ -17,14 +18,20 @@ import { ABSENT, type Column, UNKNOWN } from "../../../../ports/chunk-index.ts";
 import { readsError } from "../../plan/label-usage.ts";
 import { withoutRanking } from "../../plan/ranking.ts";
 import { findRowFilters, findSampleFilters } from "../../plan/row-filters.ts";
-import type { BatchResult, ColumnConsumer, ColumnContext } from "../columns/column-pipeline.ts";
+import {
+  type BatchResult,
+  type ColumnConsumer,
+  type ColumnContext,
+  REASON_RETURNS_LINES,
+} from "../columns/column-pipeline.ts";
 import { GrowingColumn } from "./extracted-columns.ts";
-import { Extractor, listPositions } from "./extractor.ts";
+import { Extractor } from "./extractor.ts";
 import { TextPipeline } from "./text-pipeline.ts";
 
 /** After this many rows, the path is given up if the stages ran for too many of them anyway. */
 const TRIAL_ROWS = 4096;
 const MAX_EVALUATED_FRACTION = 0.7;
+const SAMPLED_ROWS = 48;
 
 /** Returns a filter for the rows of a log query, unless no stage after its line filters drops any. */
 export function createRowFilter(log: LogExpr, context: ColumnContext): MarkDropped | undefined {
@@ -39,6 +46,45 @@ export function createRowFilter(log: LogExpr, context: ColumnContext): MarkDropp
   };
 }
 
+/**
+ * Takes rows that have passed the filters of the stored line, and returns those that pass the other
+ * stages. `test` decides the rows that the columns cannot.
+ */
+export type RowSelector = (
+  stream: StreamId,
+  block: Block,
+  rows: Uint32Array,
+  test: (row: number) => boolean,
+) => Uint32Array;
+
+/** Like `createRowFilter`, for a caller that needs no labels of the rows that pass. */
+export function createRowSelector(log: LogExpr, context: ColumnContext): RowSelector | undefined {
+  const consumer = findRowFilters(log);
+  if (consumer === undefined) return undefined;
+  const pipeline = new BlockPipeline(consumer, context, REASON_RETURNS_LINES);
+  return (stream, block, rows, test) => {
+    const result = pipeline.run(stream, block, rows);
+    if (result === undefined) return rows.filter(test);
+    const { tuples, outcomes } = result;
+    const kept = listUndropped(result);
+    let count = 0;
+    for (let index = 0; index < kept.length; index++) {
+      const position = kept[index]!;
+      if (outcomes[tuples[position]!] === REASON_RETURNS_LINES || test(rows[position]!))
+        kept[count++] = rows[position]!;
+    }
+    return kept.subarray(0, count);
+  };
+}
+
+function listUndropped({ tuples, outcomes }: BatchResult): Uint32Array {
+  const positions = new Uint32Array(tuples.length);
+  let count = 0;
+  for (let position = 0; position < tuples.length; position++)
+    if (outcomes[tuples[position]!] !== undefined) positions[count++] = position;
+  return positions.subarray(0, count);
+}
+
 export class BlockPipeline {
   readonly #consumer: ColumnConsumer;
   readonly #context: ColumnContext;
@@ -47,10 +93,13 @@ export class BlockPipeline {
     | { text: TextPipeline; extractor: Extractor; metadata: MetadataColumns }
     | null
     | undefined;
+  readonly #finalReason: string | undefined;
   #rows = 0;
   #evaluatedRows = 0;
 
-  constructor(consumer: ColumnConsumer, context: ColumnContext) {
+  /** The caller runs no stages for the rows whose outcome is `finalReason`. */
+  constructor(consumer: ColumnConsumer, context: ColumnContext, finalReason?: string) {
+    this.#finalReason = finalReason;
     this.#consumer =
       consumer.kind === "metric"
         ? (findSampleFilters(consumer) ?? withoutRanking(consumer))
@@ -80,7 +129,8 @@ export class BlockPipeline {
       ),
     );
     this.#rows += rows.length;
-    this.#evaluatedRows += result === undefined ? rows.length : countEvaluations(result);
+    this.#evaluatedRows +=
+      result === undefined ? rows.length : estimateEvaluations(result, this.#finalReason);
     if (this.#rows > TRIAL_ROWS && this.#evaluatedRows > MAX_EVALUATED_FRACTION * this.#rows)
       this.#compiled = null;
     return result;
@@ -102,13 +152,16 @@ export class BlockPipeline {
   }
 }
 
-/** Counts the runs of the stages: one for each tuple, and one for each row that needs its text. */
-function countEvaluations({ tuples, outcomes }: BatchResult): number {
-  let count = outcomes.length;
-  const needsText = Uint8Array.from(outcomes, (outcome) => Number(typeof outcome === "string"));
-  if (needsText.includes(1))
-    for (let index = 0; index < tuples.length; index++) count += needsText[tuples[index]!]!;
-  return count;
+/** Estimates the runs of the stages: one for each tuple, and one for each row that needs its text. */
+function estimateEvaluations({ tuples, outcomes }: BatchResult, final: string | undefined): number {
+  const samples = Math.min(tuples.length, SAMPLED_ROWS);
+  let hits = 0;
+  for (let sample = 0; sample < samples; sample++) {
+    // Steps of the golden ratio are in phase with no pattern of lines.
+    const outcome = outcomes[tuples[Math.floor(((sample * 0.618034) % 1) * tuples.length)]!];
+    if (typeof outcome === "string" && outcome !== final) hits++;
+  }
+  return outcomes.length + (hits * tuples.length) / samples;
 }
 
 const UNRESOLVED = -2;

@@ -83,14 +83,6 @@ const MAX_OTHER_VALUES_PER_ROW = 1 / 8;
 const PLACEHOLDER = toDataView(utf8(PLACEHOLDER_VALUE));
 const NO_TIMES = new BigInt64Array(0);
 
-let positions = new Uint32Array(0);
-
-/** Returns the numbers from 0 to `count - 1`, as a view of a shared array. */
-export function listPositions(count: number): Uint32Array {
-  if (positions.length < count) positions = new Uint32Array(2 * count).map((_, index) => index);
-  return positions.subarray(0, count);
-}
-
 export function isReadStep(step: ExtractionStep): step is ReadStep {
   return "key" in step;
 }
@@ -236,7 +228,8 @@ class ParseRunner {
       codes[code] =
         end <= ADDRESS_MASK ? column.intern(view, start, end) : this.#decode(column, start, end);
     }
-    translateCodes(window.codes, codes, column.codes, firstRow);
+    this.#kernel.translateCodes(codes);
+    column.codes.set(window.codes, firstRow);
   }
 
   /** Interns a value that has escapes or may have invalid UTF-8, as the stages would decode it. */
@@ -258,10 +251,6 @@ function storePresence(codes: Uint16Array, column: GrowingColumn, firstRow: numb
 /** Returns a table from the window's codes to a column's, in which every value is UNKNOWN. */
 function createCodeTable({ values }: WindowCodes): Uint16Array {
   return new Uint16Array(values.length / 2).fill(UNKNOWN, UNDECIDED_ROW);
-}
-
-function translateCodes(codes: Uint16Array, table: Uint16Array, out: Uint16Array, first: number) {
-  for (let row = 0; row < codes.length; row++) out[first + row] = table[codes[row]!]!;
 }
 
 function exceedsPerRow({ codes, values }: WindowCodes, maxValuesPerRow: number): boolean {

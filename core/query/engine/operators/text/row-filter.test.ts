@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch as search } from "../../../../lib/bytes/search.ts";
 import { compilePipeline } from "../../../../logql/stages/pipeline.ts";
+import { listPositions } from "../../../../logql/stages/selection.ts";
 import { blockOf } from "../../../../logql/stages/testing/blocks.ts";
 import {
   corruptSometimes,
@@ -15,7 +16,6 @@ import type { Labels } from "../../../../model/labels.ts";
 import { Random } from "../../../../sim/random.ts";
 import { pickRows } from "../../../../storage/chunk/sort.ts";
 import { createRowFilter } from "./block-pipeline.ts";
-import { listPositions } from "./extractor.ts";
 
 /** Asserts that the kept rows include all that pass the stages. */
 function countKeptRows(query: string, block: Block, labels: Labels): number {
