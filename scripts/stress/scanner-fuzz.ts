@@ -1,12 +1,18 @@
 /** The fuzzer's target for the JSON and logfmt scanners: damaged lines, compared with the stages. */
 import assert from "node:assert/strict";
+import { LineBounds } from "../../core/analysis/logfile/line-splitter.ts";
+import { portableSearch } from "../../core/lib/bytes/search.ts";
+import { parseLogQuery } from "../../core/logql/syntax/parse.ts";
+import type { StreamBlock } from "../../core/model/block.ts";
 import { configureFastPaths } from "../../core/model/fast-paths.ts";
+import { LineSelector } from "../../core/query/engine/files/line-selector.ts";
 import {
   createBlock,
   extractBothWays,
   listLines,
 } from "../../core/query/engine/operators/text/testing/both-ways.ts";
 import { WrappedLogs } from "../../core/query/engine/operators/text/testing/wrapped-logs.ts";
+import { planLogScan } from "../../core/query/engine/plan/physical.ts";
 import { compareFields } from "../../core/storage/segment/testing/compare.ts";
 import { indexChunks, toEntries } from "../../core/storage/segment/testing/segments.ts";
 
@@ -34,6 +40,17 @@ export function generateDamagedLines(seed: number, index: number) {
   return { lines, labels: random.labels(), queries };
 }
 
+/** The search of a file trusts the columns with the lines that pass, too. */
+function selectLines(query: string, { stream, block }: StreamBlock): Uint32Array {
+  const bounds = new LineBounds();
+  bounds.addAll({ ...block, count: block.rows });
+  return new LineSelector(planLogScan(parseLogQuery(query)), portableSearch).narrow(
+    block.text,
+    bounds,
+    stream,
+  );
+}
+
 export async function runScannerFuzzCase(
   seed: number,
   index: number,
@@ -45,8 +62,10 @@ export async function runScannerFuzzCase(
     for (const { log, metric } of queries) {
       configureFastPaths("textColumns=off");
       const plainLines = listLines(log, input);
+      const plainRows = selectLines(log, input);
       configureFastPaths("textColumns.minRows=1");
       assert.deepEqual(listLines(log, input), plainLines);
+      assert.deepEqual(selectLines(log, input), plainRows);
       const { actual, expected } = extractBothWays(metric, [input]);
       assert.deepEqual(actual, expected);
     }

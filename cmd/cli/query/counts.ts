@@ -11,8 +11,10 @@ import { labelValue } from "../../../core/lib/labels/labels.ts";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
 import { FAST_PATHS } from "../../../core/model/fast-paths.ts";
 import { hasColours, selectFiles, sumBytes } from "../../../core/query/engine/files/file-reader.ts";
-import { ParallelSelector } from "../../../core/query/engine/files/parallel-selector.ts";
-import { planLogScan } from "../../../core/query/engine/plan/physical.ts";
+import {
+  createExactSelector,
+  type ExactSelector,
+} from "../../../core/query/engine/files/prefixed-search.ts";
 import { type InputFiles, selectWorker } from "../../query/files/input-files.ts";
 import { Output, type OutputEntry } from "../../terminal/output.ts";
 
@@ -42,17 +44,17 @@ export async function countResultLines(
 export function createQueryCounter(
   query: string,
   { inputs }: InputFiles,
-): ParallelSelector | undefined {
+): ExactSelector | undefined {
   const expr = parseQuery(query);
   if (expr.kind !== "log" || selectFiles(inputs, expr.matchers).length < inputs.length)
     return undefined;
-  const selector = new ParallelSelector(planLogScan(expr), {
+  const selector = createExactSelector(expr, {
     search: bunSearch,
     clock: systemClock,
     worker: selectWorker,
     inputBytes: sumBytes(inputs),
   });
-  return selector.local.isExact && FAST_PATHS.fileSelector.take() ? selector : undefined;
+  return selector && FAST_PATHS.fileSelector.take() ? selector : undefined;
 }
 
 /**
@@ -61,7 +63,7 @@ export function createQueryCounter(
  * fallback.
  */
 export async function countInRawBytes(
-  selector: ParallelSelector | undefined,
+  selector: ExactSelector | undefined,
   { inputs }: InputFiles,
   { ignoresColours }: { ignoresColours: boolean },
 ): Promise<Counts | undefined> {

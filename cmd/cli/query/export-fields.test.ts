@@ -12,8 +12,10 @@ import { portableSearch } from "../../../core/lib/bytes/search.ts";
 import { utf8 } from "../../../core/lib/bytes/text.ts";
 import { parseLogQuery } from "../../../core/logql/syntax/parse.ts";
 import { FAST_PATHS } from "../../../core/model/fast-paths.ts";
+import { createExactSelector } from "../../../core/query/engine/files/prefixed-search.ts";
 import { createRecordSelector } from "../../../core/query/engine/files/record-selector.ts";
 import { planLogScan } from "../../../core/query/engine/plan/physical.ts";
+import { SimClock } from "../../../core/sim/clock.ts";
 import { Random } from "../../../core/sim/random.ts";
 import { searchTexts } from "../../testing/log-texts.ts";
 
@@ -169,6 +171,46 @@ for (const [kind, generate] of Object.entries(GENERATORS)) {
     assert.ok(found > 100);
   });
 }
+
+test("a search of prefixed lines finds and counts what the pipeline alone does", async (t) => {
+  t.after(() => void (FAST_PATHS.fileSelector.isEnabled = true));
+  const random = new Random(SEED);
+  const options = {
+    search: portableSearch,
+    clock: new SimClock(0n, 0),
+    worker: undefined,
+    inputBytes: 0,
+  };
+  let counted = 0;
+  for (let round = 0; round < 80; round++) {
+    const prefix = random.pick([
+      "2024-05-14T09:30:07Z",
+      "2024-05-14T09:30:07Z stdout F",
+      "web-1  |",
+    ]);
+    const lines = Array.from({ length: 150 }, (_, row) => {
+      const message = row < 50 ? "started" : generateMessage(random).trim();
+      return `${prefix} ${round % 2 === 0 ? message : message.replaceAll("{", "[")}`;
+    });
+    const [text, search] = [lines.join("\n"), generateSearch(random)];
+    FAST_PATHS.fileSelector.isEnabled = false;
+    const { entries, logql } = await searchTexts([text], search, { isLast: true });
+    FAST_PATHS.fileSelector.isEnabled = true;
+    const found = await searchTexts([text], search, { isLast: true }, { numbered: round % 4 < 2 });
+    assert.deepEqual(
+      found.entries.map(({ line }) => line),
+      entries.map(({ line }) => line),
+      search,
+    );
+    const selector = createExactSelector(parseLogQuery(logql), options);
+    if (selector === undefined) continue;
+    const bounds = new LineBounds();
+    await selector.select(utf8(text), bounds, { labels: [], fingerprint: 0n });
+    assert.equal(bounds.count, entries.length, search);
+    if (logql.includes("| json")) counted += bounds.count;
+  }
+  assert.ok(counted > 100);
+});
 
 test("records are ruled out by a column, by a field of their message and by their text", async () => {
   const csv =

@@ -32,6 +32,7 @@ import {
   sumBytes,
 } from "./file-reader.ts";
 import { ParallelSelector, type SelectWorker } from "./parallel-selector.ts";
+import { createSelectorWithoutJson, mayHaveJson } from "./prefixed-search.ts";
 import { createRecordSelector, type RecordSelector } from "./record-selector.ts";
 
 /** Controls how a log query reads lines. */
@@ -120,9 +121,16 @@ function createFilterChooser(
 ): (text: Uint8Array) => PartFilter {
   const options = { search, clock, worker, inputBytes };
   const plain = { selector: consumer && new ParallelSelector(consumer, options) };
+  const withoutJson =
+    consumer && FAST_PATHS.fileSelector.isEnabled
+      ? createSelectorWithoutJson(consumer.log, options)
+      : undefined;
   let colourAware: PartFilter | undefined;
   return (text) => {
-    if (getColourAwareQuery === undefined || !hasColours(text, search)) return plain;
+    if (getColourAwareQuery === undefined || !hasColours(text, search))
+      return withoutJson === undefined || mayHaveJson(text, search)
+        ? plain
+        : { selector: withoutJson, log: withoutJson.log };
     if (colourAware === undefined) {
       const log = getColourAwareQuery();
       colourAware = { log, selector: consumer && new ParallelSelector(planLogScan(log), options) };

@@ -25,7 +25,7 @@ export interface SelectTask {
 /** Returns the bounds of the selected lines, or undefined if no thread can be started. */
 export type SelectWorker = (task: SelectTask) => Promise<Rows | undefined>;
 
-interface ParallelSelectorOptions {
+export interface ParallelSelectorOptions {
   readonly search: ByteSearch;
   readonly clock: Pick<Clock, "ticksMs" | "sleep">;
   readonly worker: SelectWorker | undefined;

@@ -1,0 +1,77 @@
+/**
+ * A search in lines with prefixes removes the prefix for `| json`, restores the line, and then tries
+ * `| logfmt`. Only a line with a brace can give JSON fields, so text without one needs none of that.
+ */
+
+import { RECORD_LABEL, SAVED_LINE_LABEL } from "../../../analysis/logfile/line-labels.ts";
+import type { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
+import { utf8 } from "../../../lib/bytes/text.ts";
+import { compilePipeline } from "../../../logql/stages/pipeline.ts";
+import type { LogExpr } from "../../../logql/syntax/ast.ts";
+import { printStage } from "../../../logql/syntax/print.ts";
+import type { StreamId } from "../../../model/block.ts";
+import { getOrInsert } from "../../../model/maps.ts";
+import type { ByteSearch } from "../../../ports/byte-search.ts";
+import { planLogScan } from "../plan/physical.ts";
+import { ONE_GROUP } from "../plan/scans.ts";
+import { ParallelSelector, type ParallelSelectorOptions } from "./parallel-selector.ts";
+import { createRecordSelector, type RecordSelector } from "./record-selector.ts";
+import { DROP_ERRORS } from "./value-filters.ts";
+
+const BRACE = utf8("{");
+
+export function mayHaveJson(text: Uint8Array, search: ByteSearch): boolean {
+  return search.indexOf(text, BRACE, 0) >= 0;
+}
+
+/** If the query is such a search, returns an exact selector whose query replaces it on that text. */
+export function createSelectorWithoutJson(
+  log: LogExpr,
+  options: ParallelSelectorOptions,
+): ParallelSelector | undefined {
+  const first = log.stages.findIndex(({ kind }) => kind === "line-format") - 1;
+  if (first < 0) return undefined;
+  const [save, strip, ...later] = log.stages.slice(first).map(printStage);
+  const removed = [
+    "| json",
+    `| line_format "{{.${SAVED_LINE_LABEL}}}"`,
+    `| drop ${SAVED_LINE_LABEL}`,
+  ];
+  const isSearch =
+    save === `| label_format ${SAVED_LINE_LABEL}="{{__line__}}"` &&
+    !strip!.includes(RECORD_LABEL) &&
+    // The error of `| json` must be dropped before a stage reads it.
+    [...removed, "| logfmt", printStage(DROP_ERRORS)].every((text, index) => later[index] === text);
+  if (!isSearch) return undefined;
+  const stages = log.stages.toSpliced(first, 2 + removed.length);
+  const selector = new ParallelSelector(planLogScan({ ...log, stages }), options);
+  return selector.local.isExact ? selector : undefined;
+}
+
+/** Replaces `bounds` with exactly the lines of the text that a query returns. */
+export type ExactSelector = Pick<ParallelSelector, "select">;
+
+/** Returns undefined unless the text of a line decides whether the query returns it. */
+export function createExactSelector(
+  log: LogExpr,
+  options: ParallelSelectorOptions,
+): ExactSelector | undefined {
+  const { search } = options;
+  const leading = new ParallelSelector(planLogScan(log), options);
+  if (leading.local.isExact) return leading;
+  const withoutJson = createSelectorWithoutJson(log, options);
+  if (withoutJson === undefined) return undefined;
+  const pipeline = compilePipeline(log, { search, output: ONE_GROUP });
+  const byFields = new Map<StreamId, RecordSelector | undefined>();
+  return {
+    async select(text: Uint8Array, bounds: LineBounds, stream: StreamId) {
+      if (!mayHaveJson(text, search)) return await withoutJson.select(text, bounds, stream);
+      await leading.select(text, bounds, stream);
+      const create = () => createRecordSelector(leading.log, undefined, stream, search);
+      getOrInsert(byFields, stream, create)?.(text, bounds);
+      const { starts, ends, count } = bounds;
+      const block = { rows: count, times: new BigInt64Array(count), text, starts, ends };
+      bounds.keep(pipeline.forStream(stream).run(block, { first: 0, end: count }).rows);
+    },
+  };
+}
