@@ -31,12 +31,13 @@ export class CsvRecords {
     let start = 0;
     const kernel = CsvText.load(text);
     while (start < text.length) {
-      const ends = kernel?.findEnds(start, format.delimiter.charCodeAt(0)) ?? [];
-      for (let index = 0; index < ends.length; index++) {
-        bounds.add(text, start, ends[index]!);
-        start = ends[index]! + 1;
+      const found = kernel?.findRecords(start, format.delimiter.charCodeAt(0));
+      if (found !== undefined) {
+        bounds.addAll(found);
+        this.areSingleLines &&= found.areSingleLines;
+        start = found.next;
+        continue;
       }
-      if (ends.length > 0) continue;
       let end = findRecordEnd(text, start, format.delimiter, shape);
       if (end < 0 && !isLast) break;
       if (end < 0 || isDoubtful(shape, format))
@@ -44,11 +45,8 @@ export class CsvRecords {
       if (end < 0) end = text.indexOf(NEWLINE, start);
       if (end < 0) end = text.length;
       bounds.add(text, start, end);
+      this.areSingleLines &&= !text.subarray(start, end).includes(NEWLINE);
       start = end + 1;
-    }
-    for (let row = 0; row < bounds.count && this.areSingleLines; row++) {
-      const newline = text.indexOf(NEWLINE, bounds.starts[row]);
-      this.areSingleLines = newline < 0 || newline >= bounds.ends[row]!;
     }
     return Math.min(start, text.length);
   }
