@@ -179,9 +179,12 @@ export class TimestampDetector {
     let timestampedLines = 0;
     let firstSeconds = Number.POSITIVE_INFINITY;
     // The first of the two passes learns the day and month order.
-    for (let row = 0; row < starts.length; row++) this.find(text, starts[row]!, ends[row]!);
+    let hasAny = false;
+    for (let row = 0; row < starts.length; row++)
+      if (this.find(text, starts[row]!, ends[row]!)) hasAny = true;
     this.#date.guesses.delete("day-order");
     this.#date.guesses.delete("day-first");
+    if (!hasAny) return 0;
     for (let row = 0; row < starts.length; row++) {
       if (!this.find(text, starts[row]!, ends[row]!)) continue;
       const key = `${this.#location} ${this.#date.shape}`;

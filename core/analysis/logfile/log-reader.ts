@@ -291,11 +291,15 @@ export class LogReader {
   #endAtNewColumns(batch: Uint8Array): Uint8Array {
     let current = this.records;
     if (current?.kind !== "columns" || !current.hasDirectives) return batch;
+    let lastDirective = "";
     for (let start = batch.indexOf(HASH); start >= 0; start = batch.indexOf(HASH, start + 1)) {
       if (start > 0 && batch[start - 1] !== NEWLINE) continue;
       const end = Math.max(start, batch.indexOf(NEWLINE, start));
-      const declared = parseFieldsDirective(fromUtf8(batch, start, end));
-      if (declared === undefined || declared.names.join() === current.names.join()) continue;
+      const line = fromUtf8(batch, start, end);
+      const declared = line === lastDirective ? undefined : parseFieldsDirective(line);
+      if (declared === undefined) continue;
+      lastDirective = line;
+      if (declared.names.join() === current.names.join()) continue;
       if (start > 0) {
         this.#splitter.unread(batch.length - start);
         return batch.subarray(0, start);
