@@ -56,16 +56,28 @@ export function createExactSelector(
   log: LogExpr,
   options: ParallelSelectorOptions,
 ): ExactSelector | undefined {
+  const withoutJson = createSelectorWithoutJson(log, options);
+  if (withoutJson === undefined) {
+    const selector = new ParallelSelector(planLogScan(log), options);
+    return selector.local.isExact ? selector : undefined;
+  }
+  let withJson: ExactSelector | undefined;
+  return {
+    select(text, bounds, stream) {
+      if (!mayHaveJson(text, options.search)) return withoutJson.select(text, bounds, stream);
+      withJson ??= createSelectorWithJson(log, options);
+      return withJson.select(text, bounds, stream);
+    },
+  };
+}
+
+function createSelectorWithJson(log: LogExpr, options: ParallelSelectorOptions): ExactSelector {
   const { search } = options;
   const leading = new ParallelSelector(planLogScan(log), options);
-  if (leading.local.isExact) return leading;
-  const withoutJson = createSelectorWithoutJson(log, options);
-  if (withoutJson === undefined) return undefined;
   const pipeline = compilePipeline(log, { search, output: ONE_GROUP });
   const byFields = new Map<StreamId, RecordSelector | undefined>();
   return {
     async select(text: Uint8Array, bounds: LineBounds, stream: StreamId) {
-      if (!mayHaveJson(text, search)) return await withoutJson.select(text, bounds, stream);
       await leading.select(text, bounds, stream);
       const create = () => createRecordSelector(leading.log, undefined, stream, search);
       getOrInsert(byFields, stream, create)?.(text, bounds);
