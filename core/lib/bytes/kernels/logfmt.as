@@ -1,6 +1,7 @@
 // The logfmt scanner. It reports the pairs whose keys the caller wants: as a STRING, or as NULL if
 // the value is empty.
 import { KEYS_END, REJECT, findKey, keyAction, keySize, predictKey, startKeys } from "./keys";
+import { expectsUnwantedKey, matchSuccessor, previous, setPrevious } from "./keys";
 import { byteAt, equalBytes, repeated } from "./lines";
 import { ID_SHIFT, IRREGULAR, IS_IRREGULAR, MAX_MEMBERS, MEMBER_BYTES, NULL, STRING } from "./members";
 import { VALID, addMember, findByte, hasWantedMembers, membersEnd } from "./members";
@@ -36,6 +37,7 @@ export function scanLogfmt(start: i32, end: i32, caller: i32, readsBareKeys: boo
       at++;
       continue;
     }
+    if (expectsUnwantedKey()) at = skipUnwantedPairs(at, end, caller);
     const keyStart = at;
     let key = predictKey(caller, at, end);
     const keyEnd = key == 0 ? tokenEnd(at, end) : at + keySize(key);
@@ -79,6 +81,25 @@ export function scanLogfmt(start: i32, end: i32, caller: i32, readsBareKeys: boo
 }
 
 /**
+ * Advances from one word to a later one, as long as the pairs are expected, unwanted and unquoted. It
+ * calls nothing, so that its variables stay in registers.
+ */
+function skipUnwantedPairs(start: i32, end: i32, caller: i32): i32 {
+  let key = previous;
+  let at = start;
+  while (true) {
+    const next = matchSuccessor(key, caller, at, end);
+    if (next == 0 || keyAction(next) != 0) break;
+    const stop = tokenEnd(at + keySize(next) + 1, end);
+    if (stop + 1 >= end || byteAt(stop) != SPACE || byteAt(stop + 1) <= SPACE) break;
+    at = stop + 1;
+    key = next;
+  }
+  setPrevious(key);
+  return at;
+}
+
+/**
  * Flags the members that have the name of a bare word. Most words never repeat, so only a likely one
  * enters the cache of keys. Returns false if the caller rejects that.
  */
@@ -109,13 +130,17 @@ function hashLetters(start: i32, end: i32): i32 {
 /** Finds the next whitespace, quote or equals sign, or returns `end`. */
 @inline
 function tokenEnd(start: i32, end: i32): i32 {
-  for (let at = start; at < end; at += 16) {
-    const bytes = v128.load(at);
-    const isSyntax = v128.or(equalBytes(bytes, QUOTE), equalBytes(bytes, EQUALS));
-    const mask = i8x16.bitmask(v128.or(isSyntax, i8x16.le_u(bytes, repeated(SPACE))));
+  for (let at = start; at < end; at += 32) {
+    const mask = findSyntax(v128.load(at)) | (findSyntax(v128.load(at, 16)) << 16);
     if (mask != 0) return min(at + ctz(mask), end);
   }
   return end;
+}
+
+@inline
+function findSyntax(bytes: v128): i32 {
+  const isSyntax = v128.or(equalBytes(bytes, QUOTE), equalBytes(bytes, EQUALS));
+  return i8x16.bitmask(v128.or(isSyntax, i8x16.le_u(bytes, repeated(SPACE))));
 }
 
 @inline

@@ -3,11 +3,14 @@
 import { byteAt, equalBytes } from "./lines";
 import { ADDRESS_MASK, HAS_NON_ASCII, parseHex, unescapeByte } from "./members";
 import { ABSENT, CODES, DISTINCT, ENDS, HASH_TABLE, NEXT_ENDS, NEXT_STARTS, OUTCOMES } from "./window";
-import { STARTS, UNDECIDED, allocateLine, cellAddress, commitLine, decodeRune } from "./window";
+import { STACK, STARTS, UNDECIDED, allocateLine, cellAddress, commitLine, decodeRune } from "./window";
 import { lineEnd, lineStart, sequenceSize } from "./window";
 
 /** Past this many collisions a value gets another code, which keeps the time linear. */
 const MAX_PROBES = 32;
+const MULTIPLIER: u64 = 0x9e3779b97f4a7c15;
+/** By code, the `packText` of a short value, or 0. */
+const WORDS = STACK;
 
 const BELL = 0x07;
 const ESCAPE = 0x1b;
@@ -35,18 +38,20 @@ export function internCells(rows: i32, column: i32): i32 {
     const flaggedEnd = load<i32>(cellAddress(column, row), 4);
     const size = (flaggedEnd & ADDRESS_MASK) - start;
     if (start <= UNDECIDED) code = start;
-    else if (code <= UNDECIDED || !hasText(code, start, flaggedEnd)) {
-      let slot = <i32>(hashText(start, size) >> (64 - bits));
+    else if (size < 8 || code <= UNDECIDED || !hasText(code, start, flaggedEnd)) {
+      const word = size < 8 ? packText(start, size, flaggedEnd) : 0;
+      let slot = <i32>((size < 8 ? word * MULTIPLIER : hashText(start, size)) >> (64 - bits));
       for (let probe = 0; probe <= MAX_PROBES; probe++) {
         code = <i32>load<u16>(slot << 1, HASH_TABLE);
         if (code == 0 || probe == MAX_PROBES) {
           code = count++;
+          store<u64>(code << 3, word, WORDS);
           store<u16>(slot << 1, code, HASH_TABLE);
           store<i32>(code << 3, start, DISTINCT);
           store<i32>(code << 3, flaggedEnd | (isAscii(start, size) ? 0 : HAS_NON_ASCII), DISTINCT + 4);
           break;
         }
-        if (hasText(code, start, flaggedEnd)) break;
+        if (size < 8 ? load<u64>(code << 3, WORDS) == word : hasText(code, start, flaggedEnd)) break;
         slot = (slot + 1) & ((1 << bits) - 1);
       }
     }
@@ -75,14 +80,20 @@ function hasText(code: i32, start: i32, flaggedEnd: i32): bool {
   return true;
 }
 
+/** Identifies a value of up to 7 bytes by one word, whose top byte has its size and flags. Never 0. */
+@inline
+function packText(start: i32, size: i32, flaggedEnd: i32): u64 {
+  const tag = ((flaggedEnd & ~ADDRESS_MASK) >> 24) | 8 | size;
+  return (load<u64>(start) & ((<u64>1 << (8 * size)) - 1)) | (<u64>tag << 56);
+}
+
+/** The text has 8 bytes or more. */
 @inline
 function hashText(start: i32, size: i32): u64 {
-  const multiplier: u64 = 0x9e3779b97f4a7c15;
-  if (size < 8) return ((load<u64>(start) & ((<u64>1 << (8 * size)) - 1)) + size) * multiplier;
   let hash = <u64>size;
   for (let offset = 0; offset < size - 8; offset += 8)
-    hash = rotl<u64>((hash ^ load<u64>(start + offset)) * multiplier, 29);
-  return (hash ^ load<u64>(start + size - 8)) * multiplier;
+    hash = rotl<u64>((hash ^ load<u64>(start + offset)) * MULTIPLIER, 29);
+  return (hash ^ load<u64>(start + size - 8)) * MULTIPLIER;
 }
 
 @inline
