@@ -104,10 +104,10 @@ export async function searchFiles(
     flags.isEnabled("fail-on-match") && !readOptions.isMetricQuery
       ? recordedExtent
       : extentForHints;
-  const files = await openFiles(patterns, { ...readOptions, recordsPipes });
+  const printsCounts = flags.isEnabled("count") || flags.isEnabled("files-with-matches");
+  const files = await openFiles(patterns, { ...readOptions, recordsPipes, isCount: printsCounts });
   const formatWarnings = listFormatWarnings(userQuery, files);
   formatWarnings.forEach(warn);
-  const printsCounts = flags.isEnabled("count") || flags.isEnabled("files-with-matches");
   const counter =
     printsCounts &&
     userQuery.explain === undefined &&

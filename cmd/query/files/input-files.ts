@@ -32,6 +32,8 @@ export interface InputFilesOptions extends SplitOptions {
   readonly recordsPipes?: "start" | "all" | undefined;
   /** True for a metric query, which reads larger blocks because they are sent to worker threads. */
   readonly isMetricQuery?: boolean;
+  /** True if lines are only counted. Larger blocks then spread the fixed cost of their columns. */
+  readonly isCount?: boolean;
   /** True for a search of plain text, which is so fast that the processor's cache limits it. */
   readonly isTextSearch?: boolean;
   /** Bytes read at a time, if not the default. */
@@ -230,8 +232,8 @@ function getRotationIndex({ name }: InputFile): number {
   return Number(/\.(\d{1,4})(\.\w+)?$/.exec(name)?.[1] ?? 0);
 }
 
-function preferredReadBytes({ isMetricQuery, isTextSearch }: InputFilesOptions): number {
-  if (isMetricQuery) return METRIC_READ_BYTES;
+function preferredReadBytes({ isMetricQuery, isCount, isTextSearch }: InputFilesOptions): number {
+  if (isMetricQuery || (isCount && !isTextSearch)) return METRIC_READ_BYTES;
   return isTextSearch ? TEXT_SEARCH_READ_BYTES : READ_BYTES;
 }
 
