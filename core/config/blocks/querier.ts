@@ -76,7 +76,7 @@ export const QUERIER: readonly KeyDefinition[] = [
   setting("memory_wait", "duration", {
     default: "20s",
     flag: "querier.memory-wait",
-    description: "How long a query waits for memory before it is answered with 429",
+    description: "How long the queue for memory may stand still before a query gets 429",
     lokitsOnly: true,
   }),
   setting("engine.max_count_min_sketch_heap_size", "int", {

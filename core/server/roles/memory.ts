@@ -36,7 +36,10 @@ export function createMemoryBudget(
     cache: { guaranteedBytes: capacity / 16 },
     index_listings: { guaranteedBytes: capacity / 64, maxBytes: capacity / 16 },
     label_cache: { maxBytes: capacity / 16 },
-    segment_builds: { maxBytes: capacity / 3 },
+    // A merge of segments holds its memory for minutes, in which an ingester must still serve queries.
+    segment_builds: {
+      maxBytes: Math.min(capacity / 3, isIngester ? Math.max(capacity / 5, 96 << 20) : Infinity),
+    },
     // Even a dedicated compactor leaves room for its segment builds.
     compactor: { maxBytes: roles.length === 1 ? (2 * capacity) / 3 : capacity / 2 },
     live_segments: { maxBytes: capacity / 3 },

@@ -280,3 +280,19 @@ test("a query that fits alone is not called too large because its competitor has
     other.use(async () => reservation.reserve(40 * MB));
   await assert.doesNotReject(memory.run(work, neverAborted));
 });
+
+test("the panels of a dashboard wait for as long as those before them keep finishing", async () => {
+  const { clock, memory } = setUp();
+  const panel = async (reservation: MemoryReservation) => {
+    reservation.reserve(40 * MB);
+    await clock.sleep(600);
+  };
+  const results = Promise.allSettled(
+    Array.from({ length: 6 }, () => memory.run(panel, neverAborted)),
+  );
+  for (let ms = 0; ms < 4000; ms += 20) await clock.advance(20);
+  assert.deepEqual(
+    (await results).filter(({ status }) => status === "rejected"),
+    [],
+  );
+});

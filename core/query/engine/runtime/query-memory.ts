@@ -89,6 +89,7 @@ export class QueryMemory {
   readonly #partAdmission: Semaphore;
   /** The signals of the queries that are waiting to restart. */
   readonly #awaitingRestart = new Set<AbortSignal>();
+  #lastProgressMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: QueryMemoryDeps) {
     this.#deps = deps;
@@ -161,9 +162,9 @@ export class QueryMemory {
   }
 
   async #restart<T>(work: Work<T>, signal: AbortSignal) {
-    const { pool, clock, waitMs } = this.#deps;
+    const { pool, clock } = this.#deps;
     const timeout = new AbortController();
-    void clock.sleep(waitMs, timeout.signal).then(() => timeout.abort(WAIT_EXPIRED));
+    void this.#abortWhenStalled(timeout);
     const waiting = deriveSignal(signal, timeout.signal);
     this.#awaitingRestart.add(waiting);
     try {
@@ -174,6 +175,7 @@ export class QueryMemory {
           await pool.waitQueue.wait({ isReady }, { clock, ms: Infinity, signal: waiting });
           waiting.throwIfAborted();
           this.#awaitingRestart.delete(waiting);
+          if (isFirst) this.#lastProgressMs = clock.ticksMs();
           const result = await this.#attempt(work, "priority");
           if (result !== RETRY) return result;
           this.#awaitingRestart.add(waiting);
@@ -186,6 +188,17 @@ export class QueryMemory {
       timeout.abort();
       this.#awaitingRestart.delete(waiting);
     }
+  }
+
+  /** The wait begins anew whenever a waiting query restarts. The query's own timeout bounds it. */
+  async #abortWhenStalled(timeout: AbortController): Promise<void> {
+    const { clock, waitMs } = this.#deps;
+    let remainingMs = waitMs;
+    do {
+      await clock.sleep(remainingMs, timeout.signal);
+      remainingMs = this.#lastProgressMs + waitMs - clock.ticksMs();
+    } while (remainingMs > 0 && !timeout.signal.aborted);
+    timeout.abort(WAIT_EXPIRED);
   }
 
   /** Counts a rejection and returns its error, which starts with Loki's text for a full queue. */
