@@ -255,6 +255,7 @@ export class IngesterLifecycle {
         this.#phase = { name: "replaying", done, total };
       },
     });
+    await recovery.finish();
     const { corrupt, torn, holes, segments, records, bytes } = report;
     this.wasWalDamaged = corrupt > 0 || holes > 0;
     const { entries, duplicateGroups, orphanedGroups } = recovery.counts;

@@ -9,6 +9,7 @@
  * (`counter`), so groups that the checkpoint already contains are skipped.
  */
 
+import { lineBytes } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
@@ -95,6 +96,13 @@ export class Recovery {
         break;
     }
     return this.#limitMemoryIfDue();
+  }
+
+  /** Applies the memory ceiling to the records since the last check. */
+  async finish(): Promise<void> {
+    const { memory, settings } = this.#deps;
+    const ceiling = settings.wal.replayMemoryCeiling;
+    if (ceiling > 0 && memory.holder.usedBytes > ceiling) await memory.relieve(ceiling);
   }
 
   #limitMemoryIfDue(): void | Promise<void> {
@@ -193,7 +201,7 @@ export class Recovery {
         if (stream.chunks.length > chunkCount)
           for (const chunk of stream.chunks) chunk.isReplayed = true;
         this.#entries += appended.count;
-        this.#bytesSinceCheck += rows.text.length;
+        this.#bytesSinceCheck += lineBytes(rows);
         stream.entryCount = Math.max(stream.entryCount, counter);
         instance.raiseCounter(stream.entryCount);
       }
