@@ -7,7 +7,7 @@
  * chunk would put that chunk into the index of every day in between.
  */
 
-import { toLanes, toMsCeil } from "../../lib/bytes/timestamp-lanes.ts";
+import { joinHalves, toLanes, toMsCeil } from "../../lib/bytes/timestamp-lanes.ts";
 import { TokenBucket } from "../../lib/concurrency/token-bucket.ts";
 import { type Block, lineBytes } from "../../model/block.ts";
 import { DAY_MS } from "../../model/schema.ts";
@@ -153,7 +153,7 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
     let lateDay: number | undefined;
     // The newest entry cannot be too old, so it skips this check.
     if (!isNewest) {
-      const oldestAcceptable = joinHalves(newestHigh, newestLow) - (context.ordered ? 0n : window);
+      const oldestAcceptable = joinHalves(newestLow, newestHigh) - (context.ordered ? 0n : window);
       if (times[row]! < oldestAcceptable) {
         if (context.ordered) reject(row, "out_of_order", OUT_OF_ORDER);
         else if (context.acceptsLate) lateDay = Math.floor(nsToMs(times[row]!) / DAY_MS);
@@ -215,7 +215,7 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
       lanes[2 * lastAcceptedRow] === newestLow &&
       (lanes[2 * lastAcceptedRow + 1]! | 0) === newestHigh;
     // The last entry is usually also the newest, so reuse its BigInt instead of allocating another.
-    stream.highestTime = isHighest ? stream.lastTime : joinHalves(newestHigh, newestLow);
+    stream.highestTime = isHighest ? stream.lastTime : joinHalves(newestLow, newestHigh);
   }
   return {
     rows:
@@ -260,10 +260,6 @@ function identityIndexes(count: number, size: number): Uint32Array {
 /** Splitting a timestamp in memory avoids the allocations of BigInt arithmetic. */
 const SCRATCH_TIME = new BigInt64Array(1);
 const SCRATCH_TIME_HALVES = toLanes(SCRATCH_TIME);
-
-function joinHalves(high: number, low: number): bigint {
-  return (BigInt(high) << 32n) | BigInt(low);
-}
 
 /** Whether two rows of a block have the same timestamp, line and metadata. */
 export function isDuplicateRow(

@@ -106,6 +106,8 @@ export class Stream implements StreamId {
 
   /** Keeps the text of the last entry out of later checkpoints. */
   forgetLastLine(): void {
+    // With its timestamp, a checkpoint would describe an empty line that was never pushed.
+    this.lastTime = undefined;
     this.lastLine = NO_LINE;
     this.#lastPairs = undefined;
   }

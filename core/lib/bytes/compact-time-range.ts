@@ -1,13 +1,7 @@
-import { toMsCeil } from "./timestamp-lanes.ts";
+import { joinHalves, toMsCeil } from "./timestamp-lanes.ts";
 
 const TIME = new BigInt64Array(1);
 const HALVES = new Int32Array(TIME.buffer);
-
-function joinHalves(low: number, high: number): bigint {
-  HALVES[0] = low;
-  HALVES[1] = high;
-  return TIME[0]!;
-}
 
 /**
  * Inclusive bounds in Unix nanoseconds, for objects that exist by the hundred thousand. Two BigInts

@@ -137,3 +137,9 @@ function mergeRuns(
 export function toMsCeil(low: number, high: number): number {
   return high * 4294 + Math.ceil((high * 967_296 + low) / 1e6);
 }
+
+export function joinHalves(low: number, high: number): bigint {
+  TARGET[0] = low;
+  TARGET[1] = high;
+  return TARGET_TIME[0]!;
+}
