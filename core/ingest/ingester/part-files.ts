@@ -83,16 +83,19 @@ export class PartFiles {
     const sources = this.#chooseSources();
     if (sources.size === 0 || !this.isWritable) return false;
     let visited = 0;
+    const failures: unknown[] = [];
     for (const chunk of instances.chunks()) {
       if (++visited % CHUNKS_PER_STEP === 0) await pacer.step();
       if (chunk.indexed) continue;
       for (const part of chunk.builder.parts?.list ?? []) {
-        if (!sources.has(part.file)) continue;
-        await this.#addPart(part, chunk);
+        if (!sources.has(part.file) || !this.isWritable) continue;
+        // A file that cannot be read must not keep the others from being emptied.
+        await this.#addPart(part, chunk).catch((error) => failures.push(error));
         await pacer.step();
       }
     }
     await this.finish();
+    if (failures.length > 0) throw failures[0];
     return true;
   }
 
@@ -129,7 +132,7 @@ export class PartFiles {
   async #addPart(part: ChunkPart, { indexed, closed }: MemChunk): Promise<void> {
     const unstored = closed ? "closed" : "open";
     const lifetime = indexed ? "stored" : unstored;
-    const content = await part.read();
+    const content = await part.readUnverified();
     const batch = this.#batches.get(lifetime) ?? { parts: [], contents: [], bytes: 0 };
     this.#batches.set(lifetime, batch);
     batch.parts.push(part);

@@ -85,6 +85,12 @@ export class ChunkPart extends CompactTimeRange {
     return source.read(this.#offset, this.size, this.#checksum >>> 0);
   }
 
+  /** Returns the bytes to move to another file. Damage moves with them, and `read` still detects it. */
+  readUnverified(): Uint8Array | Promise<Uint8Array> {
+    const source = this.#source;
+    return source instanceof Uint8Array ? source : source.read(this.#offset, this.size);
+  }
+
   /** Appends a handle for each block to `handles`. */
   addHandles(handles: BlockHandle[], format: BlockFormat): void {
     for (let index = 0; index < this.blockCount; index++) {
@@ -174,6 +180,13 @@ export class PartList extends CompactTimeRange {
       this.size += part.size;
       this.blockCount += part.blockCount;
     }
+  }
+
+  /** Counts the rows of the parts that end before a millisecond. */
+  countRowsBefore(firstMs: number): number {
+    let rows = 0;
+    for (const part of this.list) if (part.lastMs < firstMs) rows += part.rows;
+    return rows;
   }
 
   /** Leaves out the parts that are wholly outside a range of milliseconds. */
