@@ -218,9 +218,12 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
   async #takeSelected(selected: SelectedRows): Promise<LazyBlock[]> {
     const { positions } = selected;
     const blocks: LazyBlock[] = [];
-    let firstPosition = 0;
+    // Without duplicates, the parts before the selected rows only have to be counted.
+    const firstMs = this.#hasDuplicates ? -Infinity : nsToMsCeil(selected.minTime);
+    const listed = this.#listHandles(firstMs, nsToMsCeil(selected.maxTime));
+    let firstPosition = this.#parts?.countRowsBefore(firstMs) ?? 0;
     let nextSelected = 0;
-    for (const handles of groupOverlappingBlocks(this.#listHandles())) {
+    for (const handles of groupOverlappingBlocks(listed)) {
       if (nextSelected === positions.length) break;
       // Overlapping blocks are merged to find a row in them, or to count their distinct entries.
       const mayHaveSelectedRow = positions[nextSelected]! < firstPosition + sumRows(handles);

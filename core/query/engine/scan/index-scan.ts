@@ -116,7 +116,7 @@ function groupByIndex(targets: readonly ScanTarget[]) {
  */
 export class IndexScan {
   /** Set if the index cannot help this query at all: the reason why every line must be read. */
-  readonly bypassReason: string | undefined;
+  bypassReason: string | undefined;
   /** Whether the text of every row is needed, unless its extracted columns are cached. */
   readonly parsesAllText: boolean;
   readonly #consumers: readonly Consumer[];
@@ -128,6 +128,7 @@ export class IndexScan {
   readonly #ambiguousMs: Float64Array;
   readonly #maxConcurrentGroups: number;
   readonly #needsLengths: readonly boolean[];
+  #clipsByTime = false;
 
   /** Throws BadRequest for an invalid stage. Without `columnCache`, no text is read here. */
   constructor(
@@ -164,6 +165,12 @@ export class IndexScan {
     this.bypassReason = this.#pipelines.find(
       (_, position) => needsAllText[position] && !this.#extractedScans[position]?.yieldsSamples,
     )?.fixedOutcome;
+  }
+
+  /** Makes a log query drop the rows outside its time range, even if it can drop no others. */
+  clipByTime(): void {
+    this.#clipsByTime = true;
+    this.bypassReason = undefined;
   }
 
   /**
@@ -266,8 +273,9 @@ export class IndexScan {
     const { group, targets, matches } = candidates;
     const context = this.#context;
     const isMetricQuery = this.#aggregators.length > 0;
-    // A log query uses the timestamps only where they cost no read.
-    const usesTimestamps = isMetricQuery || targets[0]!.span?.kind === "memory";
+    // A log query usually uses the timestamps only where they cost no read.
+    const usesTimestamps =
+      isMetricQuery || this.#clipsByTime || targets[0]!.span?.kind === "memory";
     const [timestamps, lengths] = await Promise.all([
       usesTimestamps ? group.timestamps(context) : undefined,
       this.#needsLengths.includes(true) ? group.lengths(context) : undefined,

@@ -28,7 +28,8 @@ import { createIdFilter } from "./id-filter.ts";
 import { IndexScan, locateChunks } from "./index-scan.ts";
 import { type NarrowSpans, readInOrder } from "./ordered-scan.ts";
 import { FETCH_BOUNDS, type FetchBounds, isBeyondPage } from "./prefetch.ts";
-import { estimateLineBytes, listSpans, type ScanWindow } from "./scan-order.ts";
+import { estimateLineBytes, listSpans, type ScanWindow, type SourceSpan } from "./scan-order.ts";
+import { planTimeWindows, readTimeWindows } from "./time-windows.ts";
 
 export type LineSource = Pick<LogSource, "streams">;
 
@@ -75,6 +76,16 @@ export class SourceScanner implements Scanner {
     try {
       if (!consumer?.hasFilter) {
         const spans = listSpans(await this.#findSpans(select, order, context));
+        const windows = selectSpans ? undefined : planTimeWindows(spans, request);
+        if (windows !== undefined) {
+          const index = new IndexScan([consumer!], [], context);
+          return yield* readTimeWindows(spans, windows, (inputs, window) =>
+            readInOrder(inputs, window, context, {
+              fetch,
+              narrow: narrowByIndex(index, window, context, true),
+            }),
+          );
+        }
         // A consumer without filters accepts every line, so it will probably reach its limit soon.
         return yield* readInOrder(selectSpans?.(spans) ?? spans, request, context, {
           fetch,
@@ -98,16 +109,20 @@ export class SourceScanner implements Scanner {
         allowsRuns,
         encodedPipeline: () => encodeMessage(log),
       };
-      const spans = await this.#findSpans(select, { ...order, ...hints }, context);
-      const { from, through } = request;
-      const batcher =
-        workers &&
-        new FilterTaskBatcher({ log, literals, from, through }, workers, taskBytes, context);
-      yield* readInOrder(listSpans(spans), request, context, {
-        fetch,
-        narrow: narrowByIndex(index, request, context),
-        wrap: batcher && ((inputs) => batcher.wrapSpans(inputs)),
-      });
+      const spans = listSpans(await this.#findSpans(select, { ...order, ...hints }, context));
+      const windows = planTimeWindows(spans, request);
+      const read = (inputs: SourceSpan[], window: ScanRequest) => {
+        const { from, through } = window;
+        const batcher =
+          workers &&
+          new FilterTaskBatcher({ log, literals, from, through }, workers, taskBytes, context);
+        return readInOrder(inputs, window, context, {
+          fetch,
+          narrow: narrowByIndex(index, window, context, windows !== undefined),
+          wrap: batcher && ((narrowed) => batcher.wrapSpans(narrowed)),
+        });
+      };
+      yield* windows === undefined ? read(spans, request) : readTimeWindows(spans, windows, read);
     } finally {
       cancel();
     }
@@ -194,7 +209,9 @@ function narrowByIndex(
   index: IndexScan,
   { from, through }: ScanWindow,
   context: ScanContext,
+  clipsByTime: boolean,
 ): NarrowSpans {
+  if (clipsByTime) index.clipByTime();
   return async (targets) => {
     if (index.bypassReason === undefined) await locateChunks(targets, context);
     await index.run(targets, { low: from, high: through - 1n });

@@ -1,0 +1,95 @@
+/**
+ * Reads a log query with a limit in growing windows of time, if it lists many unflushed chunks. The
+ * chunks of quiet streams all span the whole range, so ordering them rules none out. Within a window,
+ * the index's timestamps tell which have rows at all, and older row groups are not searched.
+ */
+import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
+import { EMPTY_BLOCK } from "../../../model/block.ts";
+import { FAST_PATHS } from "../../../model/fast-paths.ts";
+import { rowsWithin } from "../../../storage/chunk/merge.ts";
+import { sliceRows } from "../../../storage/chunk/replicas.ts";
+import type { ScannedBlock, ScanRequest } from "../runtime/context.ts";
+import { searchesForId } from "./id-filter.ts";
+import { estimateLineBytes, overlapsWindow, type SourceSpan } from "./scan-order.ts";
+
+/** Each window visits every span, so there are few, and each is many times as long as the last. */
+const GROWTH = 8;
+const MIN_FIRST_FRACTION = 1 / GROWTH ** 4;
+const MAX_FRACTION = 1 / 4;
+/** The first window assumes that a filter accepts one of this many lines. */
+const LINES_PER_MATCH = 32;
+
+/** Returns the windows in the order of the scan, or undefined if the range is best read whole. */
+export function planTimeWindows(
+  spans: readonly SourceSpan[],
+  request: ScanRequest,
+): ScanRequest[] | undefined {
+  const { consumer, cutoff, limit, byStream, direction } = request;
+  const { minChunks, bytesPerLine } = FAST_PATHS.timeWindows.thresholds;
+  if (!consumer || !cutoff || !limit || byStream || searchesForId(consumer)) return undefined;
+  const lines = spans.length >= minChunks ? measureLines(spans, request) : undefined;
+  if (lines === undefined || lines.indexedChunks < Math.max(1, minChunks)) return undefined;
+  const wantedBytes = limit * bytesPerLine * (consumer.hasFilter ? LINES_PER_MATCH : 1);
+  let fraction = Math.max(MIN_FIRST_FRACTION, wantedBytes / lines.bytes);
+  if (!(fraction <= MAX_FRACTION) || !FAST_PATHS.timeWindows.take()) return undefined;
+  const windows: ScanRequest[] = [];
+  let { from, through } = request;
+  for (; fraction <= MAX_FRACTION; fraction *= GROWTH) {
+    const length = BigInt(Math.floor(fraction * Number(lines.through - lines.from)));
+    if (direction === "forward") {
+      windows.push({ ...request, from, through: lines.from + length });
+      from = lines.from + length;
+    } else {
+      windows.push({ ...request, from: lines.through - length, through });
+      through = lines.through - length;
+    }
+  }
+  windows.push({ ...request, from, through });
+  return windows.filter((window) => window.from < window.through);
+}
+
+/** Returns undefined if a span is remote, and so can be opened only once. */
+function measureLines(spans: readonly SourceSpan[], request: ScanRequest) {
+  const lines = { indexedChunks: 0, bytes: 0, from: request.through, through: request.from };
+  for (const input of spans) {
+    const span = input.span!;
+    if (span.kind === "remote") return undefined;
+    if (!overlapsWindow(span, request)) continue;
+    if (span.kind === "memory" && span.indexed !== undefined) lines.indexedChunks++;
+    const end = span.maxTime + 1n;
+    const from = maxBigInt(span.minTime, request.from);
+    const through = minBigInt(end, request.through);
+    lines.bytes += (estimateLineBytes(span) * Number(through - from)) / Number(end - span.minTime);
+    lines.from = minBigInt(lines.from, from);
+    lines.through = maxBigInt(lines.through, through);
+  }
+  return lines;
+}
+
+/** Joins the scans of the windows into one. `read` may change the spans that it is given. */
+export async function* readTimeWindows(
+  spans: readonly SourceSpan[],
+  windows: readonly ScanRequest[],
+  read: (spans: SourceSpan[], window: ScanRequest) => AsyncIterable<ScannedBlock>,
+): AsyncGenerator<ScannedBlock> {
+  for (const window of windows) {
+    const isForward = window.direction === "forward";
+    const start = isForward ? window.from : window.through - 1n;
+    // This lets the consumer emit the rows of the previous window, and stop if they are enough.
+    yield { stream: spans[0]!.stream, block: EMPTY_BLOCK, watermark: start };
+    const inputs = spans
+      .filter(({ span }) => overlapsWindow(span!, window))
+      .map(({ stream, span, age, chunk }) => ({ stream, span, age, chunk }));
+    for await (const { stream, block, watermark } of read(inputs, window)) {
+      const { first, end } = rowsWithin(block, window.from, window.through);
+      if (first === end) continue;
+      // Blocks are ordered by their start before they were clipped.
+      const position = watermark ?? block.times[isForward ? 0 : block.rows - 1]!;
+      yield {
+        stream,
+        block: end - first === block.rows ? block : sliceRows(block, first, end),
+        watermark: isForward ? maxBigInt(position, start) : minBigInt(position, start),
+      };
+    }
+  }
+}
