@@ -8,6 +8,7 @@ import { collectGarbage } from "../adapters/runtime/bun/gc.ts";
 import { serveTasks } from "../adapters/runtime/bun/thread-pool.ts";
 import { Unavailable } from "../core/model/errors.ts";
 import type { Encoding } from "../core/ports/codecs.ts";
+import { type GroupTask, runGroupTask } from "../core/storage/segment/memory-group-task.ts";
 import {
   type BuildInput,
   type SegmentBuild,
@@ -21,6 +22,7 @@ import { maxIndexedChunkBytes } from "./platform/memory.ts";
  * compression.
  */
 export type BackgroundTask =
+  | GroupTask
   | {
       readonly kind: "compress";
       readonly encoding: Encoding;
@@ -40,12 +42,14 @@ export type BackgroundTask =
  * and would never trigger one.
  */
 const IDLE_MS = 10_000;
+const LARGE_GROUP_ROWS = 16_384;
 
 /** The segment builds in progress, by ID. */
 const builds = new Map<number, SegmentBuild>();
 let idleTimer: ReturnType<typeof setTimeout> | undefined;
 
 async function runTask(task: BackgroundTask): Promise<unknown> {
+  if (task.kind === "group") return await runGroupTask(task, () => {});
   // The task doubles as the compression options, through its `hard` field.
   if (task.kind === "compress") return await bunCodecs.compress(task.encoding, task.bytes, task);
   if (task.kind === "cancel") return builds.delete(task.build);
@@ -62,9 +66,14 @@ async function runTask(task: BackgroundTask): Promise<unknown> {
   return await build.finish();
 }
 
+/** A builder's arrays have survived young collections, and little else on this thread is alive. */
+function leavesMuchGarbage(task: BackgroundTask): boolean {
+  return task.kind === "finish" || (task.kind === "group" && task.rows >= LARGE_GROUP_ROWS);
+}
+
 serveTasks((task: BackgroundTask) => {
   clearTimeout(idleTimer);
   return runTask(task).finally(() => {
-    idleTimer = setTimeout(() => collectGarbage(true), IDLE_MS);
+    idleTimer = setTimeout(() => collectGarbage(true), leavesMuchGarbage(task) ? 0 : IDLE_MS);
   });
 });

@@ -5,8 +5,11 @@
 
 import { withBlockCompression } from "../../adapters/runtime/bun/codecs.ts";
 import { ThreadPool } from "../../adapters/runtime/bun/thread-pool.ts";
+import { FAST_PATHS } from "../../core/model/fast-paths.ts";
 import type { Encoding } from "../../core/ports/codecs.ts";
 import type { BuiltSegment } from "../../core/storage/segment/builder.ts";
+import type { MemoryGroupData } from "../../core/storage/segment/memory-group.ts";
+import type { GroupTask, OffloadGroupTask } from "../../core/storage/segment/memory-group-task.ts";
 import { type SegmentBuild, startInlineBuild } from "../../core/storage/store/segments/build.ts";
 import type { BackgroundTask } from "../background-thread.ts";
 import { maxIndexedChunkBytes } from "./memory.ts";
@@ -36,7 +39,26 @@ const compressorThreads = new ThreadPool<BackgroundTask, Uint8Array>({
   maxThreads: maxPoolThreads(),
   niceness: 12,
 });
+// Queries wait for the index of recent lines, so it does not queue behind the builder's long tasks.
+const indexerThread = new ThreadPool<GroupTask, MemoryGroupData>({
+  program: threadProgram("background-thread"),
+  role: "background",
+  maxThreads: 1,
+  getTransferList: ({ batches }) => batches.map(({ text }) => text.buffer as ArrayBuffer),
+});
 let lastBuildId = 0;
+
+/** Builds the segments of an ingester's index on a thread, if there is a second core. */
+export const offloadIndexing = HAS_THREADS && maxPoolThreads() > 1 ? createIndexer() : undefined;
+
+function createIndexer(): OffloadGroupTask {
+  let isStarted = false;
+  return (task) => {
+    // Once the thread runs, it takes small tasks too, or both threads would compile the indexer.
+    isStarted ||= task.rows >= FAST_PATHS.indexThread.thresholds.startRows;
+    return isStarted && FAST_PATHS.indexThread.take() ? indexerThread.run(task) : undefined;
+  };
+}
 
 function listDisposableBuffers(task: BackgroundTask): ArrayBuffer[] {
   if (task.kind !== "add") return [];

@@ -9,6 +9,7 @@ import { ignoreErrorCodes } from "../../../adapters/disk/files.ts";
 import { LocalWalDisk } from "../../../adapters/disk/log-disk.ts";
 import { defineModule, type Module } from "../../../core/server/lifecycle/module.ts";
 import { IngesterRole } from "../../../core/server/roles/ingester.ts";
+import { offloadIndexing } from "../../platform/background.ts";
 import { hasVolatileStore } from "../../stores/store-config.ts";
 import { createIngesterCodecs } from "../compactor/compression-offload.ts";
 import { openBucketRequests } from "../compactor/deletes.ts";
@@ -29,6 +30,7 @@ export function createIngester(context: ModuleContext): IngesterRole {
     localIndexFiles: store.localIndexFiles,
     marker: openShutdownMarker(config.text("ingester.shutdown_marker_path"), meter),
     blockCodecs: createIngesterCodecs(codecs),
+    offloadIndexing,
     openDeleteRequests: () => openBucketRequests(settings, logger),
     patterns: patterns?.store,
     hasPatternIngesters: () => patterns?.hasPatternIngesters() === true,

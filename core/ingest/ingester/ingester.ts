@@ -20,6 +20,7 @@ import type { Codecs } from "../../ports/codecs.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { Pusher } from "../../ports/pusher.ts";
+import type { OffloadGroupTask } from "../../storage/segment/memory-group-task.ts";
 import type { ChunkSink } from "../../storage/store/sink.ts";
 import type { WalWriter } from "../../storage/wal/writer.ts";
 import { type ChunkFactory, createChunkFactory } from "./chunk-factory.ts";
@@ -59,6 +60,7 @@ export interface IngesterDeps {
   readonly indexMemory?: MemoryHolder | undefined;
   /** Caches what queries read of the index on the disk. */
   readonly cache?: MemoryCache;
+  readonly offloadIndexing?: OffloadGroupTask | undefined;
   /** The memory budget of the process. Without it, memory is unlimited. */
   readonly memoryBudget?: MemoryBudget;
   readonly probeStore?: NonNullable<StoreHealthDeps["probeStore"]>;

@@ -426,3 +426,47 @@ test("a tenant with many streams is cut promptly only after a broad query of ano
   await ingester.liveIndex!.update();
   assert.equal(await testbed.coveredRows(), 521);
 });
+
+test("one cut indexes lines with more distinct terms than a segment holds", async () => {
+  const testbed = new Testbed({ chunkEncoding: "none" });
+  const random = new Random(1);
+  const word = () => times(6, () => random.pick([..."ghijklmnopqrstuvwxyz"])).join("");
+  for (const app of ["a", "b", "c"])
+    await testbed.push(
+      app,
+      times(1000, (n) => ({ ...entry(n), line: times(100, word).join("1") })),
+    );
+  await testbed.index();
+  const runs = await testbed.runs();
+  assert.equal(sumRows(runs), 3000);
+  assert.ok(runs.length > 3);
+  for (const span of await testbed.spans()) {
+    const indexedMs = span.indexed!.runs.map(async ({ group, firstRow, rows }) => {
+      const { baseMs, offsets } = await group.timestamps(access);
+      return times(rows, (row) => baseMs + offsets[firstRow + row]!);
+    });
+    const textMs = (await readText(span)).map((text) => Number.parseInt(text, 10));
+    assert.deepEqual((await Promise.all(indexedMs)).flat(), textMs);
+  }
+});
+
+test("a damaged part does not keep purged lines on the disk, and is still detected", async () => {
+  const testbed = new Testbed({ chunkEncoding: "none", indexUploadBytes: 1 });
+  await testbed.push("deleted", [{ ...entry(0), line: "n=topsecret" }]);
+  await testbed.push("damaged", [{ ...entry(0), line: "n=~~~~" }]);
+  await testbed.spill();
+  const { disk } = testbed;
+  const path = `spill/${(await disk.list("spill"))[0]}`;
+  const bytes = await disk.read(path, 0, 1e6);
+  bytes[String.fromCharCode(...bytes).indexOf("~~~~")] = 0;
+  await disk.remove(path);
+  await (await disk.append(path)).write(bytes);
+  const [deleted] = testbed.ingester.instances().chunks();
+  deleted!.closed = true;
+  await testbed.flush({ force: false });
+  testbed.ingester.purgeStoredLines(SINGLE_TENANT);
+  await testbed.spill();
+  await testbed.spill();
+  assert.doesNotMatch(await testbed.readFiles(), /topsecret/);
+  await assert.rejects(readText((await testbed.spans())[0]!), /is damaged/);
+});

@@ -22,6 +22,7 @@ import type { Clock } from "../../ports/clock.ts";
 import type { Select } from "../../ports/log-source.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
+import type { OffloadGroupTask } from "../../storage/segment/memory-group-task.ts";
 import { ChunkCoverage, countCoveredRows, WEEK_MS } from "./chunk-coverage.ts";
 import type { Instance } from "./instance.ts";
 import { LiveSegments, type UncoveredChunk } from "./live-segments.ts";
@@ -75,6 +76,7 @@ export interface LiveIndexDeps {
   readonly isOwner: (tenant: Tenant, stream: Stream) => boolean;
   readonly memory: MemoryHolder;
   readonly cache?: MemoryCache;
+  readonly offloadIndexing?: OffloadGroupTask | undefined;
   readonly logger: Logger;
   readonly meter: Meter;
 }
@@ -260,7 +262,7 @@ export class LiveIndex {
     tenant.rowsSinceCut = 0;
     tenant.lastCutMs = clock.ticksMs();
     const uncovered = await this.#findChunksToCut(instance, pacer);
-    const createSegments = () => new LiveSegments(this.#storage);
+    const createSegments = () => new LiveSegments(this.#storage, this.#deps.offloadIndexing);
     for (const [week, chunks] of groupBy(uncovered, ({ coverage }) => coverage.week))
       await getOrInsert(tenant.segmentsByWeek, week, createSegments).cut(chunks, pacer);
   }

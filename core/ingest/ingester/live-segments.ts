@@ -19,8 +19,17 @@ import { nsToMsCeil } from "../../model/time.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import { computeTimeBounds, groupOverlappingBlocks } from "../../storage/chunk/merge.ts";
 import type { UnflushedChunk } from "../../storage/chunk/unflushed-chunk.ts";
-import type { MemoryGroupData } from "../../storage/segment/memory-group.ts";
-import { MAX_LINE_BYTES, MemoryGroupBuilder } from "../../storage/segment/memory-group-builder.ts";
+import { MemoryGroup, type MemoryGroupData } from "../../storage/segment/memory-group.ts";
+import {
+  MAX_DISTANCE_MS,
+  MAX_LINE_BYTES,
+  MAX_ROWS,
+} from "../../storage/segment/memory-group-builder.ts";
+import {
+  GroupTaskBuilder,
+  type OffloadGroupTask,
+  runGroupTask,
+} from "../../storage/segment/memory-group-task.ts";
 import {
   type ChunkCoverage,
   type Generation,
@@ -43,7 +52,11 @@ export interface UncoveredChunk {
 const MAX_OVERLAPPING_BYTES = MAX_LINE_BYTES;
 /** A builder takes about this much memory for each row, plus half the size of its line. */
 const BUILD_BYTES_PER_ROW = 128;
-/** A merge ends a segment early once it has read this much of the spilled ones. */
+/** A cut ends a segment early once it has reserved this fraction of the memory for the index. */
+const MAX_CUT_FRACTION = 1 / 3;
+/** How often a cut returns to the rows that were left out for having too many distinct terms. */
+const MAX_CUT_PASSES = 16;
+/** A merge ends a segment early once its copies of the inputs take this much. */
 const MAX_LOADED_BYTES = 40 << 20;
 /**
  * The first regrouping gives chunks with this many rows segments of their own. Those need no further
@@ -53,12 +66,14 @@ const BUSY_CHUNK_ROWS = 128;
 
 export class LiveSegments {
   readonly #storage: SegmentStorage;
+  readonly #offload: OffloadGroupTask | undefined;
   /** Roughly oldest first. */
   readonly #segments: LiveSegment[] = [];
   #mayRegroup = false;
   #purges = 0;
 
-  constructor(storage: SegmentStorage) {
+  constructor(storage: SegmentStorage, offload?: OffloadGroupTask) {
+    this.#offload = offload;
     this.#storage = storage;
   }
 
@@ -70,9 +85,12 @@ export class LiveSegments {
   async cut(chunks: readonly UncoveredChunk[], pacer: Pacer): Promise<void> {
     const draft = this.#createDraft({ level: 0 }, pacer);
     try {
-      for (const chunk of chunks.toSorted((a, b) => byLabels(a.coverage, b.coverage)))
-        await this.#indexTail(chunk, draft);
-      await this.#publish(draft);
+      let pending = chunks.toSorted((a, b) => byLabels(a.coverage, b.coverage));
+      for (let pass = 0; pass < MAX_CUT_PASSES && pending.length > 0; pass++) {
+        for (const chunk of pending) await this.#indexTail(chunk, draft);
+        await this.#publish(draft);
+        pending = pending.filter(({ coverage }) => draft.omitted.delete(coverage));
+      }
     } finally {
       draft.reset();
     }
@@ -114,12 +132,13 @@ export class LiveSegments {
   }
 
   #createDraft(generation: Generation, pacer: Pacer): SegmentDraft {
-    return new SegmentDraft({ generation, purges: this.#purges }, this.#storage, pacer);
+    const origin = { generation, purges: this.#purges };
+    return new SegmentDraft(origin, this.#storage, pacer, this.#offload);
   }
 
   async #indexTail(chunk: UncoveredChunk, draft: SegmentDraft): Promise<void> {
     const { coverage } = chunk;
-    while (!coverage.isStopped) {
+    while (!coverage.isStopped && coverage.hasTail) {
       const wasDraftEmpty = draft.isEmpty;
       const coveredMs = lastCoveredMs(coverage.runs);
       const omittedMs = await draft.addTail(chunk);
@@ -218,33 +237,47 @@ interface DraftOrigin {
 /** A segment under construction. It reserves its builder's memory until `finish` or `reset`. */
 class SegmentDraft {
   readonly origin: DraftOrigin;
+  /** The chunks of which a finished segment lacks rows that were added. */
+  readonly omitted = new Set<ChunkCoverage>();
+  readonly #offload: OffloadGroupTask | undefined;
   readonly #storage: SegmentStorage;
   readonly #memory: MemoryReservation;
   readonly #pacer: Pacer;
-  #lazyBuilder: MemoryGroupBuilder | undefined;
+  #builder = new GroupTaskBuilder();
+  #maxRows = MAX_ROWS;
+  /** The time of the first row. */
+  #originMs: number | undefined;
   #runs = new Map<ChunkCoverage, DraftRun>();
   readonly #loaded = new Map<LiveSegment, MemoryGroupData>();
   #loadedBytes = 0;
 
-  constructor(origin: DraftOrigin, storage: SegmentStorage, pacer: Pacer) {
+  constructor(
+    origin: DraftOrigin,
+    storage: SegmentStorage,
+    pacer: Pacer,
+    offload?: OffloadGroupTask,
+  ) {
+    this.#offload = offload;
     this.origin = origin;
     this.#storage = storage;
     this.#memory = storage.memory.child();
     this.#pacer = pacer;
   }
 
-  get #builder(): MemoryGroupBuilder {
-    this.#lazyBuilder ??= new MemoryGroupBuilder(() => this.#pacer.step());
-    return this.#lazyBuilder;
-  }
-
   get isEmpty(): boolean {
     return this.#runs.size === 0;
   }
 
-  hasRoomFor({ segment, rows, minTime, maxTime }: Run): boolean {
+  hasRoomFor({ segment, rows, firstMs, lastMs }: Run): boolean {
     if (this.#loadedBytes >= MAX_LOADED_BYTES && !this.#loaded.has(segment)) return false;
-    return this.#builder.hasRoomFor(rows, minTime, maxTime);
+    return rows <= this.#countFreeRows(firstMs, lastMs);
+  }
+
+  #countFreeRows(firstMs: number, lastMs: number): number {
+    const { rows, lineBytes } = this.#builder;
+    const originMs = this.#originMs ?? firstMs;
+    const isNear = Math.max(originMs - firstMs, lastMs - originMs) <= MAX_DISTANCE_MS;
+    return isNear && lineBytes < MAX_LINE_BYTES ? this.#maxRows - rows : 0;
   }
 
   hasRowBefore(coverage: ChunkCoverage, timeMs: number): boolean {
@@ -252,7 +285,7 @@ class SegmentDraft {
     return run !== undefined && nsToMsCeil(run.minTime) < timeMs;
   }
 
-  /** Parses a chunk's tail. If it does not fit, returns the millisecond of the first omitted row. */
+  /** Copies a chunk's tail. If it does not fit, returns the millisecond of the first omitted row. */
   async addTail({ builder, coverage }: UncoveredChunk): Promise<number | undefined> {
     const { minTime, maxTime } = builder.bounds();
     const from = coverage.runs.length === 0 ? minTime : startOfMs(coverage.tailStartMs);
@@ -277,17 +310,17 @@ class SegmentDraft {
     const { segment, group, firstRow, rows } = run;
     const data = this.#loaded.get(segment) ?? (await this.#load(segment));
     this.#reserve(rows, (group.lineBytes * rows) / group.rows);
-    await this.#builder.copyRows(data, firstRow, firstRow + rows);
+    this.#builder.addRange(data, firstRow, firstRow + rows);
     const copy = this.#extendRun(coverage, rows, run.minTime, run.maxTime);
     (copy.sources ??= []).push(run);
+    await this.#pacer.step();
   }
 
   async #load(segment: LiveSegment): Promise<MemoryGroupData> {
     const { group } = segment;
-    if (group.data === undefined) {
-      this.#storage.reserve(this.#memory, group.dataBytes);
-      this.#loadedBytes += group.dataBytes;
-    }
+    const copies = Number(group.data === undefined) + Number(this.#offload !== undefined);
+    this.#storage.reserve(this.#memory, copies * group.dataBytes);
+    this.#loadedBytes += copies * group.dataBytes;
     const data = await group.load().catch((error) => {
       // The next cut rebuilds the segment from the text.
       segment.uncover();
@@ -298,21 +331,39 @@ class SegmentDraft {
   }
 
   async finish() {
-    const built = { group: await this.#builder.finish(), runs: this.#runs };
+    const task = this.#builder.finish();
+    const data = await (this.#offload?.(task) ?? runGroupTask(task, () => this.#pacer.step()));
+    const built = { group: new MemoryGroup(data), runs: this.#runs };
+    if (built.group.rows < task.rows) this.#truncate(built.group.rows);
     this.reset();
     return built;
   }
 
+  /** Returns the further rows to their tails, and makes the next segments of the cut as small. */
+  #truncate(rows: number): void {
+    this.#maxRows = rows;
+    const omittedMs = nsToMsCeil(this.#builder.timeOf(rows));
+    for (const [coverage, run] of this.#runs) {
+      if (run.firstRow + run.rows <= rows) continue;
+      this.omitted.add(coverage);
+      run.rows = rows - run.firstRow;
+      if (run.rows <= 0) this.#runs.delete(coverage);
+      else coverage.uncoverFrom(omittedMs);
+      if (run.firstRow === 0 && !this.hasRowBefore(coverage, omittedMs)) coverage.stopIndexing();
+    }
+  }
+
   reset(): void {
     this.#memory.resize(0);
-    this.#lazyBuilder = undefined;
+    this.#builder = new GroupTaskBuilder();
+    this.#originMs = undefined;
     this.#runs = new Map();
     this.#loaded.clear();
     this.#loadedBytes = 0;
   }
 
   /**
-   * Parses overlapping blocks from a timestamp on. Returns the timestamp of the first row that did
+   * Copies overlapping blocks from a timestamp on. Returns the timestamp of the first row that did
    * not fit, if any.
    */
   async #addBlocks(
@@ -320,21 +371,27 @@ class SegmentDraft {
     handles: readonly BlockHandle[],
     from: bigint,
   ): Promise<bigint | undefined> {
-    if (handles.reduce((sum, { bytes }) => sum + bytes, 0) > MAX_OVERLAPPING_BYTES)
+    const isFull = this.#memory.usedBytes >= MAX_CUT_FRACTION * this.#memory.holder.maxBytes;
+    if (isFull || handles.reduce((sum, { bytes }) => sum + bytes, 0) > MAX_OVERLAPPING_BYTES)
       return computeTimeBounds(handles, undefined).minTime;
     const ownsText = handles.length > 1 || handles[0]!.allocatesText;
     const { block, duplicates } = await readMerged(handles, from);
     if (duplicates > 0) coverage.hasDuplicates = true;
-    this.#reserve(block.rows, lineBytes(block));
-    const rows = await this.#builder.addBlock(block);
+    const textBytes = lineBytes(block);
+    this.#reserve(block.rows, textBytes, textBytes);
+    const minTime = block.times[0]!;
+    const lastMs = nsToMsCeil(block.times[block.rows - 1]!);
+    const rows = this.#builder.addLines(block, this.#countFreeRows(nsToMsCeil(minTime), lastMs));
     if (ownsText) release(block.text);
-    if (rows > 0) this.#extendRun(coverage, rows, block.times[0]!, block.times[rows - 1]!);
+    if (rows > 0) this.#extendRun(coverage, rows, minTime, block.times[rows - 1]!);
+    await this.#pacer.step();
     return rows < block.rows ? block.times[rows] : undefined;
   }
 
   /** Assigns the rows that were added last to a chunk. */
   #extendRun(coverage: ChunkCoverage, rows: number, minTime: bigint, maxTime: bigint): DraftRun {
     const firstRow = this.#builder.rows - rows;
+    this.#originMs ??= nsToMsCeil(minTime);
     const run = getOrInsert(this.#runs, coverage, () => ({
       firstRow,
       rows: 0,
@@ -347,8 +404,8 @@ class SegmentDraft {
     return run;
   }
 
-  #reserve(rows: number, textBytes: number): void {
-    const bytes = BUILD_BYTES_PER_ROW * rows + Math.ceil(textBytes / 2);
+  #reserve(rows: number, textBytes: number, copiedBytes = 0): void {
+    const bytes = BUILD_BYTES_PER_ROW * rows + Math.ceil(textBytes / 2) + copiedBytes;
     this.#storage.reserve(this.#memory, bytes);
   }
 }

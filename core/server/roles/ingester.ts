@@ -30,6 +30,7 @@ import type { RpcHandlers } from "../../ports/rpc.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
 import { PLAN_VERSION } from "../../query/engine/plan/message.ts";
 import { filtersByTenant } from "../../storage/deletes/filter.ts";
+import type { OffloadGroupTask } from "../../storage/segment/memory-group-task.ts";
 import { listIndexPeriods } from "../../storage/store/index/index-periods.ts";
 import type { LocalIndexFiles } from "../../storage/store/index/local-index-files.ts";
 import { UploadedChunks } from "../../storage/store/index/uploaded-chunks.ts";
@@ -88,6 +89,7 @@ export interface IngesterPorts {
   readonly marker: ShutdownMarker | undefined;
   /** The codecs that compress the blocks of chunks. */
   readonly blockCodecs: Codecs;
+  readonly offloadIndexing?: OffloadGroupTask | undefined;
   readonly openDeleteRequests: () => Promise<DeleteRequests>;
   /** Undefined unless `pattern_ingester.enabled` is set. */
   readonly patterns: PatternStore | undefined;
@@ -421,6 +423,7 @@ function createIngester(
     schema,
     limits,
     codecs: ports.blockCodecs,
+    offloadIndexing: ports.offloadIndexing,
     clock,
     logger,
     meter,

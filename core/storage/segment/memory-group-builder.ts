@@ -3,10 +3,11 @@
  * Lines are either parsed from text with `addBlock`, or taken from existing groups with `copyRows`,
  * which is how groups are merged. `finish` returns the result.
  */
+
+import { toLanes, toMsCeil } from "../../lib/bytes/timestamp-lanes.ts";
 import { metadataName } from "../../lib/labels/metadata-name.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import { getOrInsert } from "../../model/maps.ts";
-import { nsToMsCeil } from "../../model/time.ts";
 import { MAX_SHORT_VALUE_BYTES, VERBATIM } from "./column-builder.ts";
 import { hashBytes, hashString } from "./hash.ts";
 import { findRowKeys, pairKey } from "./id-keys.ts";
@@ -15,7 +16,6 @@ import { LIST_ITEMS } from "./line-kernel.ts";
 import { LineParser, type Pause } from "./line-parser.ts";
 import {
   ID_SCHEME,
-  MemoryGroup,
   type MemoryGroupData,
   type MetadataShape,
   TOO_MANY_IDS,
@@ -24,7 +24,6 @@ import { MAX_NAME_LENGTH, MAX_NAMES } from "./metadata-builder.ts";
 import { listStart, packRowLists, type RowCopier, toCodes } from "./row-lists.ts";
 import { FieldColumns, NO_SHAPE, type ParsedFields, ShapesBuilder } from "./shapes.ts";
 import { TextBuffer } from "./text-buffer.ts";
-import { blockTimestamps } from "./timestamps.ts";
 
 /**
  * The most rows in a group. The numbers of a field's distinct values must fit in 16 bits, and the
@@ -34,7 +33,7 @@ export const MAX_ROWS = 40_000;
 /** Bounds the builder's memory when lines are long. */
 export const MAX_LINE_BYTES = 16 << 20;
 /** Rows may be this far (24 days) from the first one, so that their distances fit in 32 bits. */
-const MAX_DISTANCE_MS = 2 ** 31 - 1;
+export const MAX_DISTANCE_MS = 2 ** 31 - 1;
 /**
  * Identifiers such as UUIDs are indexed as hashes (keys). A line may have this many keys on top of
  * the number that its size allows.
@@ -66,28 +65,20 @@ export class MemoryGroupBuilder {
     return this.#lengths.length;
   }
 
-  /** Whether so many rows fit, given their first and last timestamp in Unix nanoseconds. */
-  hasRoomFor(rows: number, minTime: bigint, maxTime: bigint): boolean {
-    const minMs = nsToMsCeil(minTime);
-    const originMs = this.#originMs ?? minMs;
-    const distanceMs = Math.max(originMs - minMs, nsToMsCeil(maxTime) - originMs);
-    return this.rows + rows <= MAX_ROWS && !this.#isFull && distanceMs <= MAX_DISTANCE_MS;
-  }
-
   get #isFull(): boolean {
     return this.rows === MAX_ROWS || this.#lineBytes >= MAX_LINE_BYTES;
   }
 
   /** Parses as many rows of a non-empty block as fit, and returns their number. */
   async addBlock(block: Block): Promise<number> {
-    if (!this.hasRoomFor(1, block.times[0]!, block.times[block.rows - 1]!)) return 0;
-    const { baseMs, offsets } = blockTimestamps([block])!;
+    const lanes = toLanes(block.times);
     let row = 0;
     while (row < block.rows && !this.#isFull && !this.#lines.terms.isFull) {
       const first = row;
       const stepEndBytes = this.#lineBytes + PARSE_STEP_BYTES;
       for (; row < block.rows && this.#lineBytes < stepEndBytes && !this.#isFull; row++) {
-        this.#addRow(baseMs + offsets[row]!, block.ends[row]! - block.starts[row]!);
+        const timeMs = toMsCeil(lanes[2 * row]!, lanes[2 * row + 1]! | 0);
+        this.#addRow(timeMs, block.ends[row]! - block.starts[row]!);
       }
       this.#addKeysAndMetadata(block, first, row);
       this.#lines.parseRows(block, first, row);
@@ -96,7 +87,7 @@ export class MemoryGroupBuilder {
     return row;
   }
 
-  /** Copies the rows [first, end) of another group. Check `hasRoomFor` first. */
+  /** Copies the rows [first, end) of another group. They must fit. */
   async copyRows(source: MemoryGroupData, first: number, end: number): Promise<void> {
     const copyMetadata = getOrInsert(this.#metadataCopiers, source, () =>
       this.#metadata.createCopier(source.metadata),
@@ -111,7 +102,7 @@ export class MemoryGroupBuilder {
   }
 
   /** Returns the group, which must have at least one row. */
-  async finish(): Promise<MemoryGroup> {
+  async finish(): Promise<MemoryGroupData> {
     const lines = await this.#lines.pack(this.#lineBytes, this.#pause);
     await this.#pause();
     const distancesMs = this.#distancesMs.view();
@@ -119,14 +110,14 @@ export class MemoryGroupBuilder {
     const offsets = new Uint32Array(
       distancesMs.map((distanceMs) => distanceMs - earliestMs).buffer,
     );
-    const group = new MemoryGroup({
+    const group = {
       timestamps: { baseMs: this.#originMs! + earliestMs, offsets },
       lengths: toCodes(this.#lengths.view()),
       lineBytes: this.#lineBytes,
       lines,
       metadata: this.#metadata.shapes.pack(),
       idKeys: packRowLists(new Uint32Array(this.#keys.view()), this.#keyEnds.view()),
-    });
+    };
     for (const list of [this.#lengths, this.#distancesMs, this.#keys, this.#keyEnds])
       list.release();
     return group;

@@ -48,6 +48,8 @@ const PROBES: Record<FastPathName, readonly [setup: string, TestRequest]> = {
   idSummary: ["long-range", ABSENT_ID],
   chunkRuns: ["long-range", graph('sum(count_over_time({app="small"} [30m]))')],
   dayWindows: ["long-range", RARE_VALUE],
+  timeWindows: ["memory-half-flushed", BULK_ERRORS],
+  indexThread: ["memory-merged", COUNT],
   blockReads: ["long-range", lines('{app="bulk"} |= "panic disk"')],
   directRuns: ["tenants", graph('sum by (env) (count_over_time({app="small"} [30m]))')],
   paneReuse: ["indexed", COUNT],
@@ -88,7 +90,9 @@ const PROBES: Record<FastPathName, readonly [setup: string, TestRequest]> = {
 export function getRequiredPaths(setup: string) {
   const paths = FAST_PATH_NAMES.filter(
     // A server starts no threads on a single core.
-    (path) => PROBES[path][0] === setup && (path !== "workerThreads" || availableParallelism() > 1),
+    (path) =>
+      PROBES[path][0] === setup &&
+      (!/^(workerThreads|indexThread)$/.test(path) || availableParallelism() > 1),
   );
   return { paths, requests: [...new Set(paths.map((path) => PROBES[path][1]))] };
 }

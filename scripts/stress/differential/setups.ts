@@ -60,6 +60,9 @@ const LOW_MEMORY_BYTES = 4 << 20;
 const REPLICATED = { common: { replication_factor: 3 } };
 const LONG_RANGE_PATHS =
   "chunkRuns.minRangeMs=0,dayWindows.windowMs=300000,blockReads.minSavedBytes=0";
+const AS_IN_A_FLEET = {
+  fastPaths: "timeWindows.minChunks=1,timeWindows.bytesPerLine=1,indexThread.startRows=0",
+};
 const indexUsage = async ({ pruned, aggregated }: OptimizationCounts) => ({ pruned, aggregated });
 
 export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<QueryTarget>>> = {
@@ -157,7 +160,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
 
   /** Lines in memory, in segments that were merged from several cuts. */
   async "memory-merged"(testbed) {
-    const { url } = await testbed.serve(testbed.createFolder(), KEEPS_CHUNKS);
+    const { url } = await testbed.serve(testbed.createFolder(), KEEPS_CHUNKS, AS_IN_A_FLEET);
     const cuts = 7;
     for (let cut = 0; cut < cuts; cut++) {
       const linesBefore = await readMetric(url, "lokits_live_segment_lines");
@@ -179,7 +182,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
    * and are in in-memory segments.
    */
   async "memory-half-flushed"(testbed) {
-    const { url } = await testbed.serve(testbed.createFolder(), KEEPS_CHUNKS);
+    const { url } = await testbed.serve(testbed.createFolder(), KEEPS_CHUNKS, AS_IN_A_FLEET);
     await push(url, timeSlice(testbed.data.streams, 0, 0.3));
     await waitForCut(url);
     await push(url, timeSlice(testbed.data.streams, 0.3, 0.35));

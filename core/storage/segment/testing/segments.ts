@@ -16,8 +16,9 @@ import { writeChunk } from "../../chunk/encode.ts";
 import { SymbolTable } from "../../chunk/symbols.ts";
 import { SegmentBuilder, type SegmentInput } from "../builder.ts";
 import { extractLines } from "../extract-lines.ts";
-import type { MemoryGroup } from "../memory-group.ts";
-import { MemoryGroupBuilder } from "../memory-group-builder.ts";
+import { MemoryGroup } from "../memory-group.ts";
+import { MAX_ROWS } from "../memory-group-builder.ts";
+import { GroupTaskBuilder, runGroupTask } from "../memory-group-task.ts";
 import { openSegment } from "../reader.ts";
 
 /** The query context that every read of an index requires. */
@@ -124,10 +125,16 @@ export async function indexInputs(inputs: SegmentInput[]) {
 
 type Chunks = readonly (readonly TestEntry[])[];
 
+/** The task and its result are cloned, as between threads. */
+async function build(builder: GroupTaskBuilder): Promise<MemoryGroup> {
+  const data = await runGroupTask(structuredClone(builder.finish()), () => {});
+  return new MemoryGroup(structuredClone(data));
+}
+
 async function indexInMemory(chunks: Chunks): Promise<MemoryGroup> {
-  const builder = new MemoryGroupBuilder(() => {});
-  for (const entries of chunks) await builder.addBlock(blockOf(entries));
-  return await builder.finish();
+  const builder = new GroupTaskBuilder();
+  for (const entries of chunks) builder.addLines(blockOf(entries), MAX_ROWS);
+  return await build(builder);
 }
 
 /** Indexes pieces of the entries in separate groups, each after some rows that are not wanted. */
@@ -144,10 +151,10 @@ async function indexInPieces(entries: readonly TestEntry[]) {
 
 /** Builds an in-memory row group by merging smaller ones, as an ingester does. */
 export async function indexByMerging(chunks: Chunks): Promise<MemoryGroup> {
-  const builder = new MemoryGroupBuilder(() => {});
+  const builder = new GroupTaskBuilder();
   for (const { group, firstRow, rows } of (await Promise.all(chunks.map(indexInPieces))).flat())
-    await builder.copyRows(await group.load(), firstRow, firstRow + rows);
-  return await builder.finish();
+    builder.addRange(await group.load(), firstRow, firstRow + rows);
+  return await build(builder);
 }
 
 /** Builds a stored group from chunks whose lines, except the last few, were parsed in memory. */
@@ -184,9 +191,9 @@ async function spill(group: MemoryGroup): Promise<MemoryGroup> {
 
 async function indexBySpilling(chunks: Chunks): Promise<RowGroup> {
   const source = await spill(await indexByMerging(chunks));
-  const builder = new MemoryGroupBuilder(() => {});
-  await builder.copyRows(await source.load(), 0, source.rows);
-  return await spill(await builder.finish());
+  const builder = new GroupTaskBuilder();
+  builder.addRange(await source.load(), 0, source.rows);
+  return await spill(await build(builder));
 }
 
 /** Every way in which chunks become a row group. */
