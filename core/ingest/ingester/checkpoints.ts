@@ -26,6 +26,36 @@ import type { MemChunk, Stream } from "./stream.ts";
  */
 const RECORD_MEMORY_FRACTION = 1 / 4;
 
+/** A smaller checkpoint is cheap enough to write in every period. */
+const LARGE_CHECKPOINT_BYTES = 32 << 20;
+/** Replaying this much of the WAL takes about ten seconds. */
+const MAX_POSTPONED_BYTES = 128 << 20;
+const MAX_SKIPPED_PERIODS = 5;
+
+/** Skips the periodic checkpoints that would copy much to shorten the WAL by little. */
+export class CheckpointSchedule {
+  readonly #measureWal: () => Promise<number>;
+  #writtenBytes = 0;
+  #skippedPeriods = 0;
+
+  constructor(measureWal: () => Promise<number>) {
+    this.#measureWal = measureWal;
+  }
+
+  async noteWritten(): Promise<void> {
+    this.#skippedPeriods = 0;
+    this.#writtenBytes = await this.#measureWal().catch(() => 0);
+  }
+
+  /** Call it once in each period. */
+  async isDue(): Promise<boolean> {
+    if (this.#writtenBytes < LARGE_CHECKPOINT_BYTES) return true;
+    if (this.#skippedPeriods++ >= MAX_SKIPPED_PERIODS) return true;
+    const addedBytes = (await this.#measureWal()) - this.#writtenBytes;
+    return addedBytes >= Math.min(MAX_POSTPONED_BYTES, this.#writtenBytes);
+  }
+}
+
 /** Whether so many chunks wait for the store that a checkpoint must be postponed. */
 export function isBacklogTooLarge(ingester: Ingester): boolean {
   const { memory } = ingester;

@@ -6,10 +6,11 @@
 import { Unavailable } from "../../model/errors.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
 import type { ChunkSink } from "../../storage/store/sink.ts";
+import { measureWalSize } from "../../storage/wal/disk-usage.ts";
 import type { IdentityFile } from "../../storage/wal/identity-file.ts";
 import { replay } from "../../storage/wal/replay.ts";
 import { WalWriter } from "../../storage/wal/writer.ts";
-import { checkpoint, isBacklogTooLarge } from "./checkpoints.ts";
+import { CheckpointSchedule, checkpoint, isBacklogTooLarge } from "./checkpoints.ts";
 import type { Flusher, FlushProgress } from "./flush.ts";
 import type { Ingester, IngesterDeps } from "./ingester.ts";
 import { LIVE_INDEX_PERIOD_MS } from "./live-index.ts";
@@ -56,6 +57,7 @@ export class IngesterLifecycle {
   /** The end of the promise chain that runs checkpoints one at a time. */
   #checkpointing: Promise<void> = Promise.resolve();
   #isCheckpointPostponed = false;
+  readonly #schedule = new CheckpointSchedule(() => measureWalSize(this.#disk!));
 
   /** Without a disk there is no WAL, and unflushed lines are lost with the process. */
   constructor(
@@ -115,7 +117,9 @@ export class IngesterLifecycle {
     this.#loops = Promise.all([
       liveIndex && this.#runPeriodically(LIVE_INDEX_PERIOD_MS, () => liveIndex.update(signal)),
       this.#runPeriodically(flushCheckPeriodMs, () => this.#sweep()),
-      this.#runPeriodically(wal.checkpointDurationMs, () => this.#checkpointUnlessBehind()),
+      this.#runPeriodically(wal.checkpointDurationMs, async () => {
+        if (await this.#schedule.isDue()) await this.#checkpointUnlessBehind();
+      }),
       this.#runPeriodically(DISK_CHECK_MS, () => this.#checkBacklog()),
       this.#runPeriodically(DISK_CHECK_MS, async () => this.#diskMonitor?.check()),
     ]);
@@ -343,6 +347,7 @@ export class IngesterLifecycle {
     }
     const seconds = (clock.ticksMs() - startMs) / 1000;
     meter.observe("loki_ingester_checkpoint_duration_seconds", seconds);
+    await this.#schedule.noteWritten();
   }
 
   async #runPeriodically(periodMs: number, work: () => Promise<void>): Promise<void> {
