@@ -11,6 +11,7 @@ import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
+import { configureFastPaths, takeFastPathUses } from "../../model/fast-paths.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import type { LogSource, ReadHints, Select } from "../../ports/log-source.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
@@ -112,9 +113,9 @@ class Testbed {
   }
 
   /** Asserts equal results, and returns the statistics of the ingester that indexes. */
-  async compare(query: string, start: bigint, end: bigint) {
+  async compare(query: string, start: bigint, end: bigint, page = {}) {
     const range = { kind: "range", start, end, stepMs: 5000, interval: 0n } as const;
-    const request = { ...range, query, limit: 1000, direction: "forward" } as const;
+    const request = { ...range, query, limit: 1000, direction: "forward", ...page } as const;
     const run = (ingester: Ingester, caching = {}) =>
       new Querier({ ...this.#deps, ...caching, sources: this.view(new IngesterSource(ingester)) })
         .prepare([SINGLE_TENANT], request)
@@ -221,4 +222,30 @@ test("queries read the text if a file of the index is gone", async () => {
     const stats = await testbed.compare(query, EPOCH + 10n * SECOND, EPOCH + 30n * SECOND);
     if (query === COUNT_QUERY) assert.equal(stats.indexedLines, 0);
   }
+});
+
+test("a log query that is read in time windows returns the lines of one that is not", async (t) => {
+  configureFastPaths("timeWindows.minChunks=1,timeWindows.bytesPerLine=0.2");
+  t.after(() => configureFastPaths(""));
+  takeFastPathUses();
+  const queries = ['{app="x"}', '{app="x"} |= "id=5f"', '{app="x"} | logfmt | id=~"7c.*"'];
+  for (let seed = 0; seed < Math.max(2, rounds(2)); seed++) {
+    const random = new Random(seed);
+    const testbed = new Testbed();
+    const drawTime = (firstSecond: number, lastSecond: number) =>
+      EPOCH + BigInt(random.int(firstSecond, lastSecond)) * SECOND + random.pick(OFFSETS_NS);
+    for (let now = 10; now <= 50; now += 10) {
+      await testbed.push(
+        times(40, () => createEntry(random.int(0, 9), drawTime(now - 12, now), random.pick(IDS))),
+      );
+      if (random.chance(0.8)) await testbed.index();
+      if (random.chance(0.6)) await testbed.spillText();
+      for (const query of queries) {
+        testbed.view = random.pick(VIEWS);
+        const page = { limit: random.int(1, 30), direction: random.pick(["forward", "backward"]) };
+        await testbed.compare(query, drawTime(0, 2), drawTime(now - 6, now + 6), page);
+      }
+    }
+  }
+  assert.ok(takeFastPathUses().timeWindows! > 10);
 });

@@ -7,6 +7,7 @@
  * position `low`, and leaves it at `high`.
  */
 
+import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { compareBigInts } from "../../../model/bigints.ts";
 import { EMPTY_BLOCK, type StreamId } from "../../../model/block.ts";
@@ -72,6 +73,8 @@ const WAVE_GROWTH = 4;
 const BISECTION_STEPS = 24;
 /** The estimated heap size of an unopened span and its scan state. */
 const QUEUED_SPAN_BYTES = 512;
+/** An ingester has reserved its spans, and most get no scan state, since the index rules them out. */
+const LISTED_MEMORY_SPAN_BYTES = 64;
 /** Draining starts when open spans take this much memory. It costs no requests, so this is low. */
 const DRAIN_BYTES = 8 << 20;
 /** Unloading starts when open spans take this fraction of the memory available to queries. */
@@ -88,13 +91,11 @@ export async function* readInOrder(
   options: OrderedScanOptions = {},
 ): AsyncGenerator<ScannedBlock> {
   const scan = new OrderedScan(request, context, options);
-  const listBytes = QUEUED_SPAN_BYTES * queue.length;
-  context.memory.reserve(listBytes);
   try {
+    scan.reserveQueue(queue);
     yield* request.byStream ? scan.readByStream(queue.splice(0)) : scan.readByTime(queue);
   } finally {
     scan.close();
-    context.memory.release(listBytes);
   }
 }
 
@@ -113,6 +114,7 @@ class OrderedScan {
   readonly #request: OrderedScanRequest;
   readonly #options: OrderedScanOptions;
   readonly #pacer: Pacer;
+  readonly #listMemory: MemoryReservation;
   readonly #streamTable = new StreamTable();
   /** All queued spans, in the order in which they are prefetched. */
   readonly #fetchOrder: Span[] = [];
@@ -125,11 +127,19 @@ class OrderedScan {
     const { clock, signal, memory } = context;
     this.#request = request;
     this.#options = options;
+    this.#listMemory = memory.child();
     this.#pacer = new Pacer(clock, signal);
     this.#prefetcher = new Prefetcher(this.#fetchOrder, options.fetch ?? FETCH_BOUNDS, memory);
     const unloadBytes = UNLOAD_FRACTION * memory.limitBytes;
     const maxOpenBytes = request.cutoff ? Math.min(DRAIN_BYTES, unloadBytes) : unloadBytes;
     this.#reader = new StreamReader(request, this.#prefetcher, context, maxOpenBytes);
+  }
+
+  reserveQueue(queue: readonly SourceSpan[]): void {
+    let bytes = 0;
+    for (const { span } of queue)
+      bytes += span?.kind === "memory" ? LISTED_MEMORY_SPAN_BYTES : QUEUED_SPAN_BYTES;
+    this.#listMemory.reserve(bytes);
   }
 
   async *readByTime(queue: SourceSpan[]): AsyncGenerator<ScannedBlock> {
@@ -168,6 +178,7 @@ class OrderedScan {
   close(): void {
     this.#prefetcher.close();
     this.#reader.close();
+    this.#listMemory.close();
   }
 
   /** Narrows the spans, and sorts them in the order in which `#interleave` opens them. */
@@ -178,8 +189,10 @@ class OrderedScan {
     for (const input of inputs) {
       for (const { span, selectedRows } of listParts(input) ?? [input]) {
         const ordered = orderSpan(span, input.age, this.#request);
-        if (ordered !== undefined)
-          wave.push({ progress: this.#streamTable.get(input.stream), ordered, selectedRows });
+        if (ordered === undefined) continue;
+        if (ordered.span.kind === "memory")
+          this.#listMemory.reserve(QUEUED_SPAN_BYTES - LISTED_MEMORY_SPAN_BYTES);
+        wave.push({ progress: this.#streamTable.get(input.stream), ordered, selectedRows });
       }
     }
     wave.sort(
