@@ -38,6 +38,11 @@ export interface Select {
   readonly memory?: { reserve(bytes: number): void; release(bytes: number): void };
   /** For volumes: a chunk that is partly out of range counts in whole KiB, as in Loki. */
   readonly wholeKb?: boolean;
+  /**
+   * For volumes: the caller sums them by these labels, so a source may return such sums in place of
+   * streams. A wrapper that looks at the streams must remove it.
+   */
+  readonly sumsBy?: readonly string[] | undefined;
   /** Only chunks in uploaded index files; ingesters count the rest. */
   readonly uploadedOnly?: boolean;
   /**
@@ -395,6 +400,8 @@ export interface BlockHandle {
 
 export interface StreamVolume {
   readonly stream: StreamId;
+  /** Set on the total of several streams; see `Select.sumsBy`. */
+  readonly streamCount?: number;
   readonly chunks: number;
   /** A fractional estimate if chunks are partly out of range. */
   readonly entries: number;

@@ -72,7 +72,7 @@ export class TenantSource implements LogSource {
   async volume(select: Select): Promise<StreamVolume[]> {
     const tenantSelect = this.#rewriteSelect(select);
     if (tenantSelect === undefined) return [];
-    return (await this.#source.volume(tenantSelect)).map((volume) => ({
+    return (await this.#source.volume({ ...tenantSelect, sumsBy: undefined })).map((volume) => ({
       ...volume,
       stream: this.#addTenantLabel(volume.stream),
     }));

@@ -40,7 +40,7 @@ export function restrictSource(source: LogSource, policy: LabelPolicy): LogSourc
       const volumesByStream = new Map<string, StreamVolume>();
       for (const selector of selectors) {
         const matchers = [...select.matchers, ...selector];
-        for (const volume of await source.volume({ ...select, matchers })) {
+        for (const volume of await source.volume({ ...select, matchers, sumsBy: undefined })) {
           const { labels } = volume.stream;
           if (isVisible(labels)) volumesByStream.set(labelsKey(labels), volume);
         }

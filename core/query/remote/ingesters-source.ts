@@ -28,6 +28,7 @@ import { createVolumesCall } from "./index-calls.ts";
 import { SnapshotReader } from "./read-snapshots.ts";
 import { listSeries, readStreams } from "./read-streams.ts";
 import { StreamCache } from "./stream-cache.ts";
+import { estimateVolumeSums } from "./volume-sums.ts";
 
 export interface IngestersOptions extends CompleteReadsDeps {
   /** The storage schema. If it is omitted, the index is assumed to be TSDB. */
@@ -113,8 +114,11 @@ export class IngestersSource implements LogSource {
   async volume(select: Select): Promise<StreamVolume[]> {
     if (await this.#canSkipIngesters(select)) return [];
     const quorum = this.#reads.createQuorum(select);
-    const names = await listLabels(quorum, select);
-    if (names.length === 0) return [];
+    const [names, sums] = await Promise.all([
+      listLabels(quorum, select),
+      estimateVolumeSums(quorum, select, { ...this.#options, streamCache: this.#streamCache }),
+    ]);
+    if (sums !== undefined || names.length === 0) return sums ?? [];
     const call = createVolumesCall(QUERIER, select, names, this.#streamCache);
     const volumes = (await quorum.call(call)).flat();
     const largest: StreamVolume[] = [];

@@ -101,7 +101,10 @@ function findLabelWithMostValues(streams: readonly StreamId[]) {
   let best: { name: string; values: string[] } = { name: "", values: [] };
   for (const [name] of streams[0]?.labels ?? []) {
     if (name.startsWith("__")) continue;
-    const values = [...new Set(streams.map(({ labels }) => labelValue(labels, name)))];
+    const distinct = new Set<string>();
+    for (const { labels } of streams)
+      if (distinct.add(labelValue(labels, name)).size > MAX_LABEL_VALUES) break;
+    const values = [...distinct];
     const isBetter = values.length > best.values.length && values.length <= MAX_LABEL_VALUES;
     if (isBetter && values.every((value) => SAFE_VALUE.test(value))) best = { name, values };
   }

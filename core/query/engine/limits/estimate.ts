@@ -30,12 +30,13 @@ export async function estimateScanSize(
   { source, tenant, signal }: EstimateDeps,
 ): Promise<IndexStats> {
   const select = { tenant, matchers, from, through, ...(signal && { signal }) };
-  return totalVolume(await source.volume(select));
+  return totalVolume(await source.volume({ ...select, sumsBy: [] }));
 }
 
 export function totalVolume(volumes: readonly StreamVolume[]): IndexStats {
-  const sum = { streams: volumes.length, chunks: 0, bytes: 0, entries: 0 };
-  for (const { chunks, bytes, entries } of volumes) {
+  const sum = { streams: 0, chunks: 0, bytes: 0, entries: 0 };
+  for (const { streamCount = 1, chunks, bytes, entries } of volumes) {
+    sum.streams += streamCount;
     sum.chunks += chunks;
     sum.bytes += bytes;
     sum.entries += entries;

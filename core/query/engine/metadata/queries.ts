@@ -64,10 +64,13 @@ export function createMetadataQueries(
     /** Runs a lookup that reserves its lists as it builds them. It may be restarted. */
     const lookUp = <T>(work: (select: Select) => Promise<T>) =>
       deps.memory?.runLookup((memory) => work({ ...select, memory }), signal) ?? work(select);
-    const readVolumes = async ({ start, end, wholeKb = false }: VolumeRange) => {
+    const readVolumes = async (
+      { start, end, wholeKb = false }: VolumeRange,
+      sumsBy: Select["sumsBy"],
+    ) => {
       await pacer.step();
       return await lookUp((select) =>
-        source.volume({ ...select, from: start, through: end + 1n, wholeKb }),
+        source.volume({ ...select, from: start, through: end + 1n, wholeKb, sumsBy }),
       );
     };
     /** Reports any warnings about unreadable objects, and returns the result unchanged. */
@@ -124,7 +127,7 @@ export function createMetadataQueries(
         return { ...sum, digests };
       }
       for (const day of splitRangeByDay(query.window)) {
-        const dayStats = totalVolume(await query.readVolumes(day));
+        const dayStats = totalVolume(await query.readVolumes(day, []));
         for (const key of ["streams", "chunks", "bytes", "entries"] as const)
           sum[key] += dayStats[key];
       }

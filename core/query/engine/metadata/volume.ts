@@ -13,7 +13,7 @@ import { ALL_LABEL } from "../../../model/matcher.ts";
 import type { QueryResult } from "../../../model/result.ts";
 import { DAY_MS } from "../../../model/schema.ts";
 import { msToNs, nsToMs } from "../../../model/time.ts";
-import type { StreamVolume } from "../../../ports/log-source.ts";
+import type { Select, StreamVolume } from "../../../ports/log-source.ts";
 import type { VolumeRequest } from "../../../ports/query-service.ts";
 
 interface VolumeSum {
@@ -56,7 +56,10 @@ export function splitRangeByDay({ start, end }: VolumeRange): readonly VolumeRan
   return days;
 }
 
-type VolumeReader = (range: VolumeRange) => Promise<readonly StreamVolume[]>;
+type VolumeReader = (
+  range: VolumeRange,
+  sumsBy: Select["sumsBy"],
+) => Promise<readonly StreamVolume[]>;
 
 /**
  * Steps at least this long use whole KiB, to match Loki. In shorter steps, rounding would erase
@@ -75,10 +78,13 @@ export async function computeVolume(
   readVolumes: VolumeReader,
 ): Promise<QueryResult> {
   const { start, end, stepMs } = request;
+  const names = listGroupingNames(request);
+  const needsAllLabels = request.aggregateBy === "labels" || names.includes(ALL_LABEL);
+  const sumsBy = needsAllLabels || names.length === 0 ? undefined : names;
   if (stepMs === undefined) {
     const volumes: StreamVolume[] = [];
     for (const day of splitRangeByDay({ start, end }))
-      for (const volume of await readVolumes(day)) volumes.push(volume);
+      for (const volume of await readVolumes(day, sumsBy)) volumes.push(volume);
     const totals = findLargestSums(volumes, request, limits);
     const timeMs = nsToMs(end);
     return {
@@ -92,7 +98,7 @@ export async function computeVolume(
   for (let stepStart = start, next = start; stepStart < end; stepStart = next) {
     next = (stepStart / step + 1n) * step;
     const through = next < end ? next - ONE_MS_NS : end;
-    const volumes = await readVolumes({ start: stepStart, end: through, wholeKb });
+    const volumes = await readVolumes({ start: stepStart, end: through, wholeKb }, sumsBy);
     for (const sum of findLargestSums(volumes, request, limits)) {
       const empty = () => ({ labels: sum.labels, times: [], values: [] });
       const points = getOrInsert(series, printLabels(sum.labels), empty);
@@ -160,6 +166,10 @@ function sumByLabelName(
   return [...names].flatMap((name) => sums.get(name) ?? []);
 }
 
+function listGroupingNames({ targetLabels, matchers }: VolumeRequest): readonly string[] {
+  return targetLabels.length > 0 ? targetLabels : matchers.map(({ name }) => name);
+}
+
 function hasAll(labels: Labels, names: readonly string[]): boolean {
   return names.every((name) => labels.some((label) => label[0] === name));
 }
@@ -173,10 +183,8 @@ function sumByLabelSet(
   request: VolumeRequest,
   maxSeries: number,
 ): VolumeSum[] {
-  const { targetLabels, matchers } = request;
-  const groupingNames = new Set(
-    targetLabels.length > 0 ? targetLabels : matchers.map(({ name }) => name),
-  );
+  const { targetLabels } = request;
+  const groupingNames = new Set(listGroupingNames(request));
   const isGroupingLabel = (label: Label) => groupingNames.size === 0 || groupingNames.has(label[0]);
   // Fast path for grouping by a single label: `numbers[i]` is the group ID of `volumes[i]`, and
   // `sets[id]` holds that group's labels. Both are cached between queries.

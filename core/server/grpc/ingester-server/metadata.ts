@@ -27,6 +27,11 @@ import { sumVolumes } from "../../../storage/store/merged-source.ts";
 import { sortByBytes } from "../../../storage/tsdb/strings.ts";
 import type { IngesterQueryDeps } from "./scope.ts";
 
+/** The memory of a stream in a response: its objects, and the copies of its encoded labels. */
+const LISTED_STREAM_BYTES = 1500;
+const MAX_UNRESERVED_STREAMS = 10_000;
+const MEMORY_WAIT_MS = 5000;
+
 export function serveIngesterMetadata(
   ingester: Ingester,
   { source: inMemory, store, schema, uploaded: uploadedChunks, getStatus }: IngesterQueryDeps,
@@ -35,6 +40,21 @@ export function serveIngesterMetadata(
   // the ingester to report the uploaded chunks.
   const volumesIncludingUploaded = (select: Select) =>
     sumVolumes([computeUnroundedVolume(ingester, select), uploadedChunks?.volumes(select) ?? []]);
+  /** The response is encoded in the tick in which it is built, so the reservation covers that too. */
+  const withListMemory = <T>(
+    streams: number,
+    { signal }: ServerCallContext,
+    build: () => Promise<T>,
+  ) =>
+    ingester.budget
+      .holder("queries")
+      .createReservation()
+      .use(async (memory) => {
+        const timeout = { clock: ingester.deps.clock, ms: MEMORY_WAIT_MS, signal };
+        if (streams > MAX_UNRESERVED_STREAMS)
+          await memory.reserveWhenAvailable(LISTED_STREAM_BYTES * streams, timeout);
+        return await build();
+      });
   return {
     ...handleUnary(QUERIER.label, async ({ name, values: wantsValues, query, ...bounds }, call) => {
       const listNamesOrValues = (logSource: LogSource, select: Select) =>
@@ -58,7 +78,9 @@ export function serveIngesterMetadata(
       const selectors = groups.length === 0 ? [""] : groups;
       const found = selectors.map((selector) => sharded.series(toSelect(selector, bounds, call)));
       const streams = distinctStreams(await Promise.all(found));
-      return { series: streams.map(({ labels }) => ({ labels: toObject(labels) })) };
+      return await withListMemory(streams.length, call, async () => ({
+        series: streams.map(({ labels }) => ({ labels: toObject(labels) })),
+      }));
     }),
     ...handleUnary(QUERIER.detectedLabels, async ({ query, ...bounds }, call) => {
       const values = new Map<string, Set<string>>();
@@ -82,7 +104,9 @@ export function serveIngesterMetadata(
       const volumes = isLokitsQuerier(call)
         ? computeUnroundedVolume(ingester, select)
         : volumesIncludingUploaded(select);
-      return buildVolumeResponse(request, select, volumes);
+      return await withListMemory(Math.min(request.limit, volumes.length), call, () =>
+        buildVolumeResponse(request, select, volumes),
+      );
     }),
     ...handleUnary(QUERIER.chunkIds, async ({ matchers, start, end, wantsStatus }, call) => ({
       status: wantsStatus ? getStatus?.() : undefined,

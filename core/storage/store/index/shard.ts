@@ -77,7 +77,8 @@ export function inShards(source: LogSource, shards: readonly string[]): LogSourc
       return (await source.streams({ ...select, wants, shards }, hints)).filter(isWanted);
     },
     series: async (select) => (await source.series(select)).filter(isInShards),
-    volume: async (select) => (await source.volume(select)).filter(isWanted),
+    volume: async (select) =>
+      (await source.volume({ ...select, sumsBy: undefined })).filter(isWanted),
     // Requests for label names and values are never sharded.
     labelNames: (select) => source.labelNames(select),
     labelValues: (select, name) => source.labelValues(select, name),
