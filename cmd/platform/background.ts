@@ -55,7 +55,8 @@ function createIndexer(): OffloadGroupTask {
   let isStarted = false;
   return (task) => {
     // Once the thread runs, it takes small tasks too, or both threads would compile the indexer.
-    isStarted ||= task.rows >= FAST_PATHS.indexThread.thresholds.startRows;
+    isStarted ||=
+      task.batches.length > 0 && task.rows >= FAST_PATHS.indexThread.thresholds.startRows;
     return isStarted && FAST_PATHS.indexThread.take() ? indexerThread.run(task) : undefined;
   };
 }

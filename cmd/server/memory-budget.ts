@@ -35,7 +35,8 @@ export function watchMemory(budget: MemoryBudget, signal: AbortSignal): void {
   };
   watchGarbage(signal);
   watchBufferPool(signal);
-  const checkLimit = watchLimit(signal, limitBytes, () => untracked.resize(measureUntracked()));
+  const onCollected = () => untracked.resize(measureUntracked());
+  const checkLimit = watchLimit(signal, limitBytes, onCollected, anonymousMemory);
   let grownBytes = 0;
   budget.onGrowth = (bytes) => {
     grownBytes += bytes;
@@ -48,6 +49,9 @@ export function watchMemory(budget: MemoryBudget, signal: AbortSignal): void {
     // Between collections the figure may only fall, because growth may be garbage.
     if (untracked.usedBytes > 0)
       untracked.resize(Math.min(untracked.usedBytes, measureUntracked()));
+    // The table of streams keeps the labels of earlier queries, and is not reserved.
+    if (untracked.usedBytes > budget.capacityBytes / 4 && budget.holder("queries").usedBytes === 0)
+      resetStreamNumbers();
     budget.reclaim();
   });
   sharedLabelCache.reserveFrom(budget.holder("label_cache"));

@@ -104,15 +104,22 @@ const ALLOCATOR_PAUSE_MS = 5;
  * them. The engine does not know the limit, so garbage alone could otherwise get the process
  * killed. Returns a function that checks at once, for code that allocates faster than the polling.
  */
-export function watchLimit(signal: AbortSignal, limit: number, onCollected = () => {}): () => void {
+export function watchLimit(
+  signal: AbortSignal,
+  limit: number,
+  onCollected = () => {},
+  measureAnonymous = () => process.memoryUsage.rss(),
+): () => void {
   if (!CAN_COLLECT) return () => {};
   let baseline = 0;
+  /** The resident pages of files, which the kernel drops before it kills a process. */
+  let mappedBytes = 0;
   /** Collects if necessary, and returns the time until the next poll. */
   const check = () => {
     const rss = process.memoryUsage.rss();
     baseline = Math.min(baseline, rss);
     if (rss < limit / 2) return SLOW_POLL_MS;
-    const spareBytes = SPARE_GROWTH_RATIO * (limit - baseline - MIN_FREE_BYTES);
+    const spareBytes = SPARE_GROWTH_RATIO * (limit - baseline + mappedBytes - MIN_FREE_BYTES);
     if (
       rss < Math.max(NEAR_RATIO * limit, baseline + Math.max(NEAR_GROWTH_RATIO * limit, spareBytes))
     )
@@ -121,6 +128,7 @@ export function watchLimit(signal: AbortSignal, limit: number, onCollected = () 
     const tookMs = collectBlocking();
     Bun.sleepSync(ALLOCATOR_PAUSE_MS);
     baseline = process.memoryUsage.rss();
+    mappedBytes = baseline - measureAnonymous();
     onCollected();
     return Math.max(POLL_MS, tookMs);
   };

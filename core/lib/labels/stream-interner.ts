@@ -70,6 +70,10 @@ export class StreamInterner {
     return number;
   }
 
+  labelsOf(number: number): Labels {
+    return this.#labels[number]!;
+  }
+
   #findOrAdd({ labels, fingerprint }: StreamId): number {
     const hash = hashFingerprint(fingerprint);
     const mask = this.#slots.length - 1;

@@ -31,6 +31,12 @@ export function resetStreamNumbers(): void {
   valueCaches.clear();
 }
 
+/** Returns the table's copy of a stream's labels, so that sources and queries can share it. */
+export function getSharedLabels(stream: StreamId): Labels {
+  INTERNER.prepare(1);
+  return INTERNER.labelsOf(INTERNER.intern(stream));
+}
+
 /** Numbers streams by labels alone, for independent sources whose fingerprints may differ. */
 export function numbersByLabels(lists: StreamLists): Uint32Array[] {
   return numbersFromTable(lists, { allowsMapped: false }) ?? numbersByText(lists);

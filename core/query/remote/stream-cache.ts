@@ -6,6 +6,7 @@
 import { sharedLabelCache } from "../../ingest/codec/label-cache.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
+import { getSharedLabels } from "../../lib/labels/stream-numbers.ts";
 import type { StreamId } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
 
@@ -17,7 +18,9 @@ export class StreamCache {
     const { labels } = sharedLabelCache.get(text);
     let stream = this.#streams.get(labels);
     if (stream === undefined) {
-      stream = { labels, fingerprint: fingerprint(labels) };
+      // A query may list more streams than the label cache holds, and from several sources.
+      const parsed = { labels, fingerprint: fingerprint(labels) };
+      stream = { labels: getSharedLabels(parsed), fingerprint: parsed.fingerprint };
       this.#streams.set(labels, stream);
     }
     return stream;
