@@ -172,6 +172,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "core/query/frontend/service.test.ts",
   "core/query/frontend/sharding.test.ts",
   "core/query/remote/ingesters-source.test.ts",
+  "core/query/remote/many-streams.test.ts",
   "core/query/remote/missed-pushes.test.ts",
   "core/query/remote/pushdown-faults.test.ts",
   "core/query/remote/pushdown.test.ts",

@@ -263,3 +263,6 @@ function copyRecords(encoded: Uint8Array, recordBytes: number): ArrayBuffer {
     throw new Corrupt(`${encoded.length} bytes are no list of ${recordBytes}-byte records`);
   return new Uint8Array(encoded).buffer;
 }
+
+/** The error of an ingester that has no room for another large snapshot. The querier retries. */
+export const SNAPSHOTS_BUSY = "other queries have selected too many streams";

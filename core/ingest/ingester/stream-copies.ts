@@ -35,10 +35,12 @@ const STREAMS_PER_STEP = 256;
 const COPY_BYTES = 100;
 const SNAPSHOT_BYTES = 100;
 
+/** `admit` gets the number of selected streams before any is listed, and may throw. */
 export async function listCopies(
   ingester: Ingester,
   select: Select,
   pacer: Pacer,
+  admit?: (streams: number) => void,
 ): Promise<StreamCopy[]> {
   const { tenant, from, through, wants } = select;
   const instance = ingester.find(tenant);
@@ -47,13 +49,14 @@ export async function listCopies(
   ownership?.refresh();
   const fromMs = Math.floor(nsToMsCeil(from) / ALIGNMENT_MS) * ALIGNMENT_MS;
   const endMs = Math.ceil((nsToMsCeil(through) + 1) / ALIGNMENT_MS) * ALIGNMENT_MS;
-  const streams = [...instance.index.select(select.matchers)];
+  const matching = [...instance.index.select(select.matchers)];
+  const streams = wants === undefined ? matching : matching.filter(wants);
+  admit?.(streams.length);
   const nowMs = ingester.deps.clock.ticksMs();
   const copies: StreamCopy[] = [];
   for (let position = 0; position < streams.length; position++) {
     if (position % STREAMS_PER_STEP === STREAMS_PER_STEP - 1) await pacer.step();
     const stream = streams[position]!;
-    if (wants?.(stream) === false) continue;
     // Starting from the fingerprint keeps apart the streams that share a token and their lines.
     let a = Number(BigInt.asIntN(32, stream.fingerprint));
     let b = 0;

@@ -4,6 +4,7 @@
  */
 
 import type { Quorum } from "../../cluster/rpc/quorum.ts";
+import { SNAPSHOTS_BUSY } from "../../cluster/rpc/snapshot.ts";
 import { isUnimplemented } from "../../cluster/rpc/status.ts";
 import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";
@@ -17,9 +18,14 @@ export interface MemberListing extends Listing {
 
 /** How long an ingester is awaited after a quorum has responded. */
 const OWNER_WAIT_MS = 300;
-/** One that took longer is awaited only briefly for a while, so that it delays few queries. */
+/** The same for each of many streams. A stand-in would take far longer to read them without an index. */
+const OWNER_WAIT_MS_PER_STREAM = 0.1;
+/** One that took longer is awaited only briefly for a while, so that it delays few small queries. */
 const SLOW_OWNER_WAIT_MS = 10;
 const SLOW_FOR_MS = 5000;
+
+/** An ingester has no room for the snapshot yet. The caller should close the others, and retry. */
+export class IngesterBusy extends Error {}
 
 export class SnapshotOpener {
   /** By ingester ID, in monotonic milliseconds. */
@@ -33,6 +39,7 @@ export class SnapshotOpener {
   ): Promise<MemberListing[]> {
     const listings = new Map<string, MemberListing>();
     const opening = new Map<string, { snapshot: Snapshot; opened: Promise<unknown> }>();
+    let busy: IngesterBusy | undefined;
     await quorum.call((peer, options, member) => {
       const { id } = member!;
       const snapshot = new Snapshot(peer, options, deps);
@@ -44,6 +51,10 @@ export class SnapshotOpener {
         },
         (error) => {
           opening.delete(id);
+          if (error instanceof Unavailable && error.message.includes(SNAPSHOTS_BUSY)) {
+            busy = new IngesterBusy(error.message);
+            throw busy;
+          }
           // The others may still form a quorum.
           const isOtherRelease = isUnimplemented(error) || error instanceof BadRequest;
           throw isOtherRelease ? new Unavailable(error.message) : error;
@@ -52,17 +63,31 @@ export class SnapshotOpener {
       opening.set(id, { snapshot, opened });
       return opened;
     });
-    if (opening.size > 0 && lacksOwners([...listings.values()]))
-      await Promise.all(Array.from(opening, ([id, { opened }]) => this.#await(id, opened, deps)));
+    if (opening.size > 0 && lacksOwners([...listings.values()])) {
+      const streams = Math.max(
+        ...Array.from(listings.values(), ({ summaries }) => summaries.length),
+      );
+      const waitMs = Math.max(OWNER_WAIT_MS, OWNER_WAIT_MS_PER_STREAM * streams);
+      await Promise.all(
+        Array.from(opening, ([id, { opened }]) => this.#await(id, opened, waitMs, deps)),
+      );
+    }
+    if (busy !== undefined) throw busy;
     const heard = [...listings.values()];
     for (const { snapshot } of opening.values()) snapshot.close();
     // A fixed order keeps floating-point sums the same from one query to the next.
     return heard.sort((a, b) => (a.member.id < b.member.id ? -1 : 1));
   }
 
-  async #await(id: string, opened: Promise<unknown>, { clock, lease }: SnapshotDeps) {
+  async #await(
+    id: string,
+    opened: Promise<unknown>,
+    waitMs: number,
+    { clock, lease }: SnapshotDeps,
+  ) {
     const isSlow = clock.ticksMs() < (this.#slowUntilMs.get(id) ?? Number.NEGATIVE_INFINITY);
-    const timeout = { clock, ms: isSlow ? SLOW_OWNER_WAIT_MS : OWNER_WAIT_MS, signal: lease };
+    const ms = isSlow && waitMs === OWNER_WAIT_MS ? SLOW_OWNER_WAIT_MS : waitMs;
+    const timeout = { clock, ms, signal: lease };
     const hasEnded = await waitAtMost(timeout, Promise.allSettled([opened]));
     if (hasEnded || isSlow || lease.aborted) return;
     for (const [other, untilMs] of this.#slowUntilMs)

@@ -5,6 +5,7 @@
  * those depend on the store's listing, the label policy and pending deletes.
  */
 
+import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { Corrupt, MemoryExhausted, Unavailable } from "../../model/errors.ts";
 import { FAST_PATHS } from "../../model/fast-paths.ts";
 import type { StreamSpans } from "../../ports/log-source.ts";
@@ -15,20 +16,25 @@ import type {
   CompleteReadsDeps,
   ReplicaAccess,
 } from "./complete-reads.ts";
-import { SnapshotOpener } from "./open-snapshots.ts";
+import { IngesterBusy, SnapshotOpener } from "./open-snapshots.ts";
 import { buildLogQuery, createFailover, type IngesterRead } from "./read-streams.ts";
 import { describeCopies, listChunkSpans, listPageSpans } from "./snapshot-spans.ts";
 
 type Read = Omit<IngesterRead, keyof ReplicaAccess>;
+type Memory = NonNullable<Read["select"]["memory"]>;
 
 /** A window's first lines take this fraction of the slice size, and at most this much. */
 const WINDOW_FRACTION = 1 / 8;
 const MAX_WINDOW_BYTES = 256 << 10;
+const BUSY_RETRY_MS = 200;
+const BUSY = Symbol("busy");
 
 export class SnapshotReader {
   readonly #reads: CompleteReads;
   readonly #deps: CompleteReadsDeps;
   readonly #opener = new SnapshotOpener();
+  /** Scans that a busy ingester has refused retry one at a time, in the order of their arrival. */
+  readonly #retryLock = new Semaphore(1);
 
   constructor(reads: CompleteReads, deps: CompleteReadsDeps) {
     this.#reads = reads;
@@ -44,14 +50,31 @@ export class SnapshotReader {
       hints.page !== undefined || hints.listsOnly || hints.byStream || hints.allowsPushdown;
     if (!isScan || signal === undefined || release === undefined) return undefined;
     if (!FAST_PATHS.snapshots.isEnabled) return undefined;
+    const first = await this.#attempt(read, signal);
+    if (first !== BUSY) return first;
+    return await this.#retryLock.run(async () => {
+      for (;;) {
+        const result = await this.#attempt(read, signal);
+        if (result !== BUSY) return result;
+        await read.clock.sleep(BUSY_RETRY_MS, signal);
+      }
+    }, signal);
+  }
+
+  async #attempt(
+    read: Read,
+    signal: AbortSignal,
+  ): Promise<CompleteRead<StreamSpans[]> | typeof BUSY | undefined> {
     signal.throwIfAborted();
     const lease = new AbortController();
-    signal.addEventListener("abort", () => lease.abort(signal.reason), { once: true });
+    const options = { once: true, signal: lease.signal };
+    signal.addEventListener("abort", () => lease.abort(signal.reason), options);
     let result: CompleteRead<StreamSpans[]> | undefined;
     try {
       result = await this.#readSnapshots(read, lease.signal);
     } catch (error) {
       signal.throwIfAborted();
+      if (error instanceof IngesterBusy) return BUSY;
       const isIngesterFailure = error instanceof Unavailable || error instanceof Corrupt;
       if (!isIngesterFailure || error instanceof MemoryExhausted) throw error;
     } finally {
@@ -79,7 +102,12 @@ export class SnapshotReader {
       maxBytes: Math.ceil(sliceBytes / Math.max(1, ring.instances().length)),
     };
     const windowBytes = Math.ceil(Math.min(MAX_WINDOW_BYTES, WINDOW_FRACTION * sliceBytes));
-    const deps = { clock, lease, windowBytes, ...(memory && { memory }) };
+    const deps = {
+      clock,
+      lease,
+      windowBytes,
+      ...(memory && { memory: releaseOnAbort(memory, lease) }),
+    };
     const quorum = this.#reads.createQuorum(select);
     const listings = await this.#opener.open(quorum, [opening, request], deps);
     const statuses = new Map(listings.map(({ member, status }) => [member.id, status]));
@@ -101,4 +129,22 @@ export class SnapshotReader {
       : listChunkSpans(copies, { ...options, allowsPushdown: hints.allowsPushdown ?? false });
     return { value, flushed: listings.flatMap(({ flushed }) => flushed) };
   }
+}
+
+/** Keeps the listings of abandoned attempts from adding up. */
+function releaseOnAbort(memory: Memory, lease: AbortSignal): Memory {
+  let heldBytes = 0;
+  lease.addEventListener("abort", () => memory.release(heldBytes), { once: true });
+  return {
+    reserve(bytes) {
+      if (lease.aborted) return;
+      memory.reserve(bytes);
+      heldBytes += bytes;
+    },
+    release(bytes) {
+      if (lease.aborted) return;
+      memory.release(bytes);
+      heldBytes -= bytes;
+    },
+  };
 }

@@ -85,6 +85,8 @@ export interface Page {
  * timed, so that a stall of this process counts only once.
  */
 const MAX_MISSED_KEEPALIVES = 5;
+/** One more for so many streams: their ingester pauses longer, and giving it up costs more. */
+const STREAMS_PER_KEEPALIVE = 1000;
 const WINDOWS_PER_MESSAGE = 8000;
 
 /** The estimated heap sizes of a listed span without its digests, and of a summary or a chunk. */
@@ -108,6 +110,7 @@ export class Snapshot implements RemoteReader {
   );
   readonly #readBatch = new Batch((windows: StreamWindow[]) => this.#fetchAll(windows, 0));
   #isExchanging = false;
+  #maxMissed = MAX_MISSED_KEEPALIVES;
 
   constructor(peer: RpcPeer, options: CallOptions, deps: SnapshotDeps) {
     this.#deps = deps;
@@ -151,6 +154,7 @@ export class Snapshot implements RemoteReader {
       this.close();
       throw error;
     }
+    this.#maxMissed += Math.floor(summaries.length / STREAMS_PER_KEEPALIVE);
     const firstPage = page && this.#exchange(() => this.#receivePage(owned));
     firstPage?.catch(() => {});
     return { snapshot: this, summaries, owned, status, flushed, page: firstPage };
@@ -176,7 +180,7 @@ export class Snapshot implements RemoteReader {
     return this.#exchange(async () => {
       const out = new ByteWriter();
       this.#send({ work }, windows);
-      await this.#receive(MAX_MISSED_KEEPALIVES, ({ result }) => {
+      await this.#receive(this.#maxMissed, ({ result }) => {
         if (out.size + result.length > MAX_PARTIAL_RESULT_BYTES)
           throw new Corrupt(`a partial result has more than ${MAX_PARTIAL_RESULT_BYTES} bytes`);
         out.raw(result);
@@ -202,7 +206,7 @@ export class Snapshot implements RemoteReader {
       const streams = new Map<number, StreamDescription>();
       const distinct = Array.from(new Set(positions), (stream) => ({ stream, ...WHOLE_RANGE }));
       this.#send({ describe: true }, distinct);
-      await this.#receive(MAX_MISSED_KEEPALIVES, (response) => this.#addStreams(response, streams));
+      await this.#receive(this.#maxMissed, (response) => this.#addStreams(response, streams));
       if (positions.some((position) => !streams.has(position)))
         throw new Corrupt("the ingester has not described every stream");
       return positions.map((position) => streams.get(position)!);
@@ -221,7 +225,7 @@ export class Snapshot implements RemoteReader {
   async #receivePage(described: Map<number, StreamDescription>): Promise<Page> {
     const blocks = new Map<number, Block[]>();
     let end: SnapshotResponse["pageEnd"];
-    await this.#receive(MAX_MISSED_KEEPALIVES, (response) => {
+    await this.#receive(this.#maxMissed, (response) => {
       this.#deps.memory?.reserve(response.rows.length);
       for (const { position, block } of decodeRows(response.rows))
         getOrInsert(blocks, position, () => []).push(block);
@@ -240,7 +244,7 @@ export class Snapshot implements RemoteReader {
         handles[index]!.push(create(windows[index]));
       };
       this.#send({ maxBytes }, windows);
-      await this.#receive(MAX_MISSED_KEEPALIVES, ({ rows, unsent }) => {
+      await this.#receive(this.#maxMissed, ({ rows, unsent }) => {
         for (const { position, block } of decodeRows(rows))
           add(position, () => toBlockHandle(block));
         for (const piece of decodeWindows(unsent))

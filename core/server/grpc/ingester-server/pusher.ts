@@ -6,6 +6,7 @@ import { toRpcFailure } from "../../../cluster/rpc/status.ts";
 import { decodeProto } from "../../../ingest/codec/decode-proto.ts";
 import { sharedLabelCache } from "../../../ingest/codec/label-cache.ts";
 import { MemoryBudget } from "../../../lib/concurrency/memory-budget.ts";
+import type { Tenant } from "../../../model/tenant.ts";
 import type { Pusher } from "../../../ports/pusher.ts";
 import type { RpcHandlers } from "../../../ports/rpc.ts";
 
@@ -19,7 +20,11 @@ const COPIES_PER_PUSH = 3;
  */
 export function servePusher(
   pusher: Pusher,
-  { path = PUSHER.push.path, memory = new MemoryBudget().holder("pushes") } = {},
+  {
+    path = PUSHER.push.path,
+    memory = new MemoryBudget().holder("pushes"),
+    resolveLabels = fromCache,
+  } = {},
 ): RpcHandlers {
   return {
     [path]: {
@@ -31,11 +36,12 @@ export function servePusher(
           // rejected forever.
           if (memory.usedBytes === 0) reservation.forceReserve(reservedBytes);
           else reservation.reserve(reservedBytes);
-          const streams = decodeProto(bytes).map(({ labelText, rows }) => {
-            const labelSet = sharedLabelCache.get(labelText);
-            return { labels: labelSet.labels, labelText: labelSet.text, rows };
+          const tenant = getPushTenant(call);
+          const streams = decodeProto(bytes).map(({ labelText: text, rows }) => {
+            const { labels, labelText } = resolveLabels(tenant, text);
+            return { labels, labelText, rows };
           });
-          await pusher.push(getPushTenant(call), streams);
+          await pusher.push(tenant, streams);
           return EMPTY_RESPONSE;
         } catch (error) {
           throw toRpcFailure(error);
@@ -45,4 +51,9 @@ export function servePusher(
       },
     },
   };
+}
+
+function fromCache(_tenant: Tenant, text: string) {
+  const { labels, text: labelText } = sharedLabelCache.get(text);
+  return { labels, labelText };
 }

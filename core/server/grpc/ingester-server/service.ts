@@ -5,6 +5,8 @@ import { getCallTenant, LOKITS_QUERIER_KEY, MERGING } from "../../../cluster/rpc
 import { INGESTER_TENANTS, QUERIER, SNAPSHOT, STREAM_DATA } from "../../../cluster/rpc/methods.ts";
 import type { Ingester } from "../../../ingest/ingester/ingester.ts";
 import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
+import { printLabels } from "../../../lib/labels/labels.ts";
+import { parseLabels } from "../../../lib/labels/parse-labels.ts";
 import type { RpcHandlers } from "../../../ports/rpc.ts";
 import type { StreamRateSource } from "../../../ports/stream-rates.ts";
 import { serveLogQuery, serveSampleQuery, serveTail } from "./loki-queries.ts";
@@ -13,6 +15,7 @@ import { servePusher } from "./pusher.ts";
 import { serveRows } from "./rows.ts";
 import type { IngesterQueryDeps } from "./scope.ts";
 import { type SnapshotOptions, serveSnapshot } from "./snapshot.ts";
+import { SnapshotAdmission } from "./snapshot-admission.ts";
 
 /**
  * Returns all gRPC handlers of an ingester. `snapshots` enables the lokits-only call through which
@@ -23,6 +26,7 @@ export function serveIngester(
   deps: IngesterQueryDeps,
   snapshots?: SnapshotOptions,
 ): RpcHandlers {
+  const admission = new SnapshotAdmission(ingester.budget.holder("queries"), deps.clock);
   const { tailers } = ingester;
   const subscribe = tailers.follow.bind(tailers);
   async function* withMemory<T>(serve: (memory: MemoryReservation) => AsyncIterable<T>) {
@@ -34,7 +38,11 @@ export function serveIngester(
     }
   }
   return {
-    ...servePusher(ingester, { memory: ingester.budget.holder("pushes") }),
+    ...servePusher(ingester, {
+      memory: ingester.budget.holder("pushes"),
+      // The streams serve as the cache of labels, which then takes no memory of its own.
+      resolveLabels: (tenant, text) => ingester.find(tenant)?.find(text) ?? parseStreamLabels(text),
+    }),
     ...handleServerStream(QUERIER.query, (request, call) => {
       const querierSortsRows = call.metadata[LOKITS_QUERIER_KEY] === MERGING;
       return querierSortsRows
@@ -46,7 +54,7 @@ export function serveIngester(
     ),
     ...(snapshots &&
       handleBidiStream(SNAPSHOT, (requests, call) =>
-        serveSnapshot(requests, call, { ...deps, ...snapshots, ingester }),
+        serveSnapshot(requests, call, { ...deps, ...snapshots, ingester, admission }),
       )),
     ...handleServerStream(QUERIER.tail, (request, call) =>
       serveTail(request, call, deps, subscribe),
@@ -60,6 +68,13 @@ export function serveIngester(
       streamRates: await listShardRates(ingester.rates),
     })),
   };
+}
+
+function parseStreamLabels(text: string) {
+  const labels = parseLabels(text);
+  const canonical = printLabels(labels);
+  // The values are slices of the text, which an equal copy would keep in memory twice.
+  return { labels, labelText: canonical === text ? text : canonical };
 }
 
 /**

@@ -45,6 +45,7 @@ import { widenToWholeMs } from "../../../query/engine/scan/scan-order.ts";
 import { encodeDigests } from "../../../storage/segment/digests.ts";
 import { compileShards } from "../../../storage/store/index/shard.ts";
 import type { IngesterQueryDeps } from "./scope.ts";
+import type { SnapshotAdmission } from "./snapshot-admission.ts";
 import { SnapshotLines } from "./snapshot-lines.ts";
 
 export type Response = MessageInit<typeof SNAPSHOT_RESPONSE>;
@@ -56,7 +57,8 @@ export interface SnapshotOptions extends Pick<PushdownOptions, "workers" | "memo
   readonly partialResults?: PartialResultRegion;
 }
 
-export type SnapshotDeps = IngesterQueryDeps & SnapshotOptions & { readonly ingester: Ingester };
+export type SnapshotDeps = IngesterQueryDeps &
+  SnapshotOptions & { readonly ingester: Ingester; readonly admission: SnapshotAdmission };
 
 /**
  * A request may have this many windows, plus `WINDOWS_PER_STREAM` for each stream. A querier that
@@ -83,6 +85,10 @@ export async function* serveSnapshot(
   deps.getStatus?.();
   const lease = new BufferLease();
   const memory = deps.memory?.createReservation() ?? unlimitedMemory();
+  let leave = () => {};
+  const admit = (streams: number) => {
+    leave = deps.admission.admit(streams);
+  };
   try {
     const parsed = parseLogQuery(opening.selector);
     const { low, high } = widenToWholeMs({ low: opening.from, high: opening.through - 1n });
@@ -97,7 +103,7 @@ export async function* serveSnapshot(
       lease,
       memory,
     };
-    const copies = await listCopies(deps.ingester, select, new Pacer(deps.clock, signal));
+    const copies = await listCopies(deps.ingester, select, new Pacer(deps.clock, signal), admit);
     const log = opening.log.length > 0 ? decodeMessage<LogExpr>(opening.log) : parsed;
     const snapshot = new Snapshot(copies, { select, opening, log }, deps);
     const { page } = first!;
@@ -112,6 +118,7 @@ export async function* serveSnapshot(
   } finally {
     lease.end();
     memory.close();
+    leave();
   }
 }
 

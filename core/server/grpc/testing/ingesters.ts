@@ -62,6 +62,8 @@ export interface TestOptions {
   readonly flushedToBolt?: boolean;
   /** The codecs of the members' chunks. */
   readonly codecs?: Codecs;
+  /** The memory budget of each member. */
+  readonly budgetBytes?: number;
   readonly settings?: Partial<IngesterSettings>;
   /** Returns a member's release. The querier's is RELEASE. */
   readonly releaseOf?: (name: string) => string;
@@ -172,6 +174,7 @@ export class TestIngesters {
       schema: SCHEMA_V13,
       limits,
       codecs: options.codecs ?? portableCodecs,
+      memoryBudget: new MemoryBudget(options.budgetBytes),
       indexMemory: new MemoryBudget().holder("live_segments"),
       clock,
       logger: NOOP_LOGGER,

@@ -1,0 +1,102 @@
+/** Tests queries over ingesters whose memory has room for only one listing of their streams. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { portableSearch } from "../../lib/bytes/search.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
+import { takeFastPathUses } from "../../model/fast-paths.ts";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
+import { NS_PER_SECOND } from "../../model/time.ts";
+import { TestIngesters } from "../../server/grpc/testing/ingesters.ts";
+import { settle } from "../../sim/clock.ts";
+import { Querier } from "../engine/querier.ts";
+import { restrictSource } from "../engine/restricted-source.ts";
+import { toPushedStream } from "../engine/scan/memory-scanner.ts";
+
+const NOW = 1_700_000_000_000_000_000n;
+const STREAMS = 10_200;
+const TENANTS = [SINGLE_TENANT];
+const matchers = [{ name: "app", op: "=", value: "x" }] as const;
+const RANGE = { matchers, start: NOW - NS_PER_SECOND, end: NOW + NS_PER_SECOND };
+const SELECT = { tenant: SINGLE_TENANT, matchers, from: RANGE.start, through: RANGE.end };
+const { signal } = new AbortController();
+
+/** Every stream has one line of four bytes. Queries have 12 MiB on each ingester. */
+async function setUp() {
+  const ingesters = new TestIngesters(3, { now: NOW, budgetBytes: 256 << 20 });
+  Object.assign(ingesters.limits, { maxGlobalStreamsPerUser: 0 });
+  const streams = Array.from({ length: STREAMS }, (_, pod) => {
+    const labels = createLabels({ app: "x", pod: `${pod}`, tier: pod % 3 === 0 ? "db" : "web" });
+    return toPushedStream(labels, [{ time: NOW, line: "line", metadata: [] }]);
+  });
+  for (const { ingester } of ingesters.members) {
+    for (let first = 0; first < STREAMS; first += 500)
+      await ingester.push(SINGLE_TENANT, streams.slice(first, first + 500));
+    const { budget } = ingester;
+    budget
+      .holder("untracked")
+      .createReservation()
+      .resize(budget.holder("queries").limitBytes - (12 << 20));
+  }
+  const { clock, limits } = ingesters;
+  const deps = { clock, search: portableSearch, limits: { forTenant: () => limits } };
+  const advance = async (ms: number) => {
+    for (let elapsed = 0; elapsed < ms; elapsed += 100) {
+      await settle(1000);
+      await clock.advance(100);
+    }
+  };
+  return { source: ingesters.source, deps, advance };
+}
+
+test("a broad scan waits for the snapshots of another, unless that has stalled", {
+  timeout: 120_000,
+}, async () => {
+  const { source, advance } = await setUp();
+  const listed: number[] = [];
+  const startScan = () => {
+    const scan = new AbortController();
+    void source
+      .streams({ ...SELECT, signal: scan.signal }, { allowsPushdown: true })
+      .then(({ length }) => listed.push(length));
+    return scan;
+  };
+  takeFastPathUses();
+  const scans = [startScan(), startScan(), startScan()];
+  await advance(3000);
+  assert.deepEqual(listed, [STREAMS]);
+  scans[0]!.abort();
+  await advance(3000);
+  assert.deepEqual(listed, [STREAMS, STREAMS]);
+  await advance(31_000);
+  assert.deepEqual(listed, [STREAMS, STREAMS, STREAMS]);
+  assert.equal(takeFastPathUses().snapshots, 3);
+  for (const scan of scans) scan.abort();
+});
+
+test("sizes come from the ingesters' sums, and a list of all streams is refused", {
+  timeout: 120_000,
+}, async () => {
+  const { source, deps, advance } = await setUp();
+  const querier = new Querier({ ...deps, sources: [source] });
+  const sizeOf = (streams: number) => ({
+    streams,
+    chunks: streams,
+    entries: streams,
+    bytes: 4 * streams,
+  });
+  assert.deepEqual(await querier.indexStats(TENANTS, RANGE, signal), sizeOf(STREAMS));
+  const sumBy = async (targetLabels: string[]) => {
+    const request = { ...RANGE, limit: 10, targetLabels, aggregateBy: "series" } as const;
+    const { result } = await querier.volume(TENANTS, request, signal);
+    assert.equal(result.kind, "vector");
+    return result.samples.map(({ labels, value }) => `${labels} ${value}`);
+  };
+  assert.deepEqual(await sumBy([]), ["app,x 40800"]);
+  assert.deepEqual(await sumBy(["tier"]), ["tier,web 27200", "tier,db 13600"]);
+
+  const policy = new Map([[SINGLE_TENANT, [[{ name: "tier", op: "=", value: "db" } as const]]]]);
+  const restricted = new Querier({ ...deps, sources: [restrictSource(source, policy)] });
+  assert.deepEqual(await restricted.indexStats(TENANTS, RANGE, signal), sizeOf(STREAMS / 3));
+
+  await Promise.all([assert.rejects(source.series(SELECT), /memory limit/), advance(6000)]);
+});
