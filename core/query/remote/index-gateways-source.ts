@@ -25,7 +25,7 @@ import type { Buckets } from "../../storage/store/objects/buckets.ts";
 import type { IndexedSeries } from "../../storage/tsdb/series-cache.ts";
 import { listLabelNames } from "../engine/restricted-source.ts";
 import { buildIndexRequest, createVolumesCall, printIndexSelector } from "./index-calls.ts";
-import { StreamCache } from "./stream-cache.ts";
+import { estimateLabelBytes, StreamCache } from "./stream-cache.ts";
 import { decodeStreamChunks } from "./stream-chunks.ts";
 
 export interface IndexGatewaysOptions extends Network {
@@ -72,8 +72,11 @@ export class IndexGatewaysSource implements LogSource {
     });
     // Only lokits gateways send `streams`. Loki's send fingerprints, whose labels are looked up
     // below.
-    if (response.streams)
+    if (response.streams) {
+      const { labels } = response.streams;
+      select.memory?.reserve(labels.reduce((sum, text) => sum + estimateLabelBytes(text), 0));
       return decodeStreamChunks(response.streams, this.#streamCache).map(withSpans);
+    }
     const streams = new Map((await this.series(select)).map((item) => [item.fingerprint, item]));
     const groups = groupBy(response.refs, ({ fingerprint }) => fingerprint);
     const all = Array.from(groups, async ([fingerprint, chunkRefs]) => {

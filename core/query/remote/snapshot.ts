@@ -44,6 +44,7 @@ import { mergeBlocks } from "../../storage/chunk/merge.ts";
 import { trimBlockText } from "../../storage/chunk/replicas.ts";
 import { toBlockHandle } from "../../storage/store/open-span.ts";
 import { MAX_PARTIAL_RESULT_BYTES } from "../engine/plan/message.ts";
+import { estimateLabelBytes } from "./stream-cache.ts";
 
 type Request = MessageInit<typeof SNAPSHOT_REQUEST>;
 export type PageRequest = NonNullable<Request["page"]>;
@@ -217,6 +218,7 @@ export class Snapshot implements RemoteReader {
     let bytes = 0;
     for (const stream of streams === undefined ? [] : decodeStreams(streams)) {
       for (const { digests } of stream.chunks) bytes += REMOTE_SPAN_BYTES + (digests?.length ?? 0);
+      bytes += estimateLabelBytes(stream.labels);
       byPosition.set(stream.position, stream);
     }
     this.#deps.memory?.reserve(bytes);

@@ -10,6 +10,11 @@ import { getSharedLabels } from "../../lib/labels/stream-numbers.ts";
 import type { StreamId } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
 
+/** Estimates the memory of received labels: the message, their text, and the parsed stream. */
+export function estimateLabelBytes(text: string): number {
+  return 4 * text.length;
+}
+
 export class StreamCache {
   readonly #streams = new WeakMap<Labels, StreamId>();
 
