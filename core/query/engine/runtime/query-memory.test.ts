@@ -233,7 +233,8 @@ for (const [heavyMb, ownMb, withinMs] of [
     const endMs = memory.run(hold(ownMb, 1), signalOf("small")).catch(() => Infinity);
     await clock.advance(withinMs);
     isOver = true;
-    await clock.advance(2000);
+    // The 80 waiting queries may have to run one at a time.
+    await clock.advance(80 * 100 + 2000);
     await Promise.all(clients);
     assert.ok((await endMs) <= 90 + withinMs, `ended at ${await endMs} ms`);
     assert.deepEqual(budget.heldByTasks(), {});
