@@ -9,7 +9,7 @@ import { failStore } from "./store-outage.ts";
 export interface Scenario {
   readonly name: string;
   readonly layout: Layout;
-  /** How often seeds choose it, relative to the others. */
+  /** How often seeds choose it, relative to the others. With 0, it runs only by name. */
   readonly weight: number;
   /** Otherwise, every push and query of a serving member must succeed without a warning. */
   readonly mayFailRequests?: boolean;
@@ -36,7 +36,9 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   { name: "rolling restart", layout: "chart", weight: 12, run: restartAll },
   { name: "rolling restart of roles", layout: "roles", weight: 8, run: restartAll },
+  { name: "drained ingesters", layout: "roles", weight: 0, run: drainAll },
   { name: "scaling", layout: "chart", weight: 12, run: scaleUpAndDown },
+  { name: "failed final flush", layout: "chart", weight: 0, run: failFinalFlush },
   { name: "lost disks", layout: "chart", weight: 10, run: loseDisks },
   { name: "gone for good", layout: "chart", weight: 4, run: loseMember },
   { name: "failed discovery", layout: "chart", weight: 8, run: failDiscovery },
@@ -127,6 +129,16 @@ async function restartAll(cluster: SimCluster): Promise<void> {
   }
 }
 
+/** Leaves the first lines only in the store, whose listing separate queriers have cached. */
+async function drainAll(cluster: SimCluster): Promise<void> {
+  await cluster.clock.sleep(4000);
+  for (const member of cluster.listServing("ingester")) {
+    await member.running!.server.ingester!.lifecycle.flush(0);
+    await cluster.stop(member);
+    await cluster.start(member);
+  }
+}
+
 async function scaleUpAndDown(cluster: SimCluster): Promise<void> {
   const { clock, random } = cluster;
   const added = cluster.members.slice(3);
@@ -138,6 +150,22 @@ async function scaleUpAndDown(cluster: SimCluster): Promise<void> {
   });
   if (random.chance(0.5)) await Promise.all(added.map((member) => cluster.stop(member)));
   else for (const member of added) await cluster.stop(member);
+}
+
+/** A member leaves while uploads fail for a time. The others must then tolerate a crash. */
+async function failFinalFlush(cluster: SimCluster): Promise<void> {
+  const { clock, members } = cluster;
+  const leaving = members[3]!;
+  await cluster.start(leaving);
+  await clock.sleep(4000);
+  // If only its own uploads failed, the other replicas would store its chunks.
+  for (const member of members) member.failsUploads = true;
+  clock.after(15_000, () => {
+    for (const member of members) member.failsUploads = false;
+  });
+  await cluster.stop(leaving);
+  await clock.sleep(3000);
+  await injectFault(cluster, members[0]!, "killed", 4000);
 }
 
 /** Some lines are on only two disks, which are then lost one after the other. */

@@ -22,7 +22,7 @@ import { patch } from "./patch.ts";
 import type { SimServerOptions } from "./sim-server.ts";
 
 interface Injection {
-  /** The scenario that exposes the bug within a few seeds. Ordinary runs choose it too. */
+  /** The scenario that exposes the bug within a few seeds. */
   readonly scenario: string;
   readonly settings?: SimServerOptions["config"];
   /** Injects the bug, and returns the function that removes it. */
@@ -82,7 +82,7 @@ const BUGS = {
   },
   "lost members are never rejoined": { scenario: "long partition" },
   "memory and recent flushes come from different quorums": {
-    scenario: "rolling restart",
+    scenario: "drained ingesters",
     install() {
       // A snapshot has both in one response, so only the plain way of reading can have this bug.
       FAST_PATHS.snapshots.isEnabled = false;
@@ -101,7 +101,10 @@ const BUGS = {
       };
     },
   },
-  "listings stay cached after a departure": { scenario: "scaling", install: keepListings },
+  "listings stay cached after a departure": {
+    scenario: "drained ingesters",
+    install: keepListings,
+  },
   "a replica with a new disk counts toward a quorum": {
     scenario: "lost disks",
     install: () => falsifyStatus({ isIncomplete: false }),
@@ -123,7 +126,7 @@ const BUGS = {
     settings: { "ingester.lifecycler.membership": "auto" },
   },
   "a stopping member flushes only once": {
-    scenario: "scaling",
+    scenario: "failed final flush",
     settings: { "ingester.shutdown_flush_timeout": 0n },
   },
   "rules ignore warnings": {
