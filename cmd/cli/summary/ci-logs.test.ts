@@ -477,12 +477,111 @@ const CAUSES = {
     "too many icons\nTo address all issues, run:\n  npm run prune",
   "an error in a failed task of Ansible":
     'web | FAILED! => {"msg": "too many icons"}\nCRITICAL Ansible return code was 2',
+  "a program's error above its indented details": `pack: error: too many icons\n${FILLER_LINES.replace(/^/gm, "  ")}`,
+  "the line above a usage text":
+    "too many icons\nUsage of pack:\n  -n int\n    \tthe limit\nFlags:\n  -h  shows this",
+  "the first diagnostic whose location is on the next line":
+    "F401 too many icons\n --> a.py:1:8\n  |\nE712 no comparison\n --> a.py:9:1\n  |\nFound 2 errors.",
+  "an error with such a location, and not a later warning": `error: too many icons\n --> a.rs:1:8\n${"warning: unused\n --> a.rs:9:1\n".repeat(30)}done`,
+  "the linker's message, and not its driver's":
+    "/usr/bin/ld: cannot find -lmany icons\ncollect2: error: ld returned 1 exit status",
+  "the package that dpkg could not install":
+    "dpkg: error processing many icons (--configure):\n bad script\nE: Sub-process /usr/bin/dpkg returned an error code (1)",
+  "Docker's report, if no command failed":
+    "#1 transferring context: 2B done\nERROR: failed to solve: too many icons",
+  "Maven's error, and not its list of modules":
+    "[INFO] shop ........ FAILURE [  6.2 s]\n[INFO] BUILD FAILURE\n[ERROR] Too many icons. -> [Help 1]",
+  "pip's error, and not its list of ignored versions":
+    "ERROR: Ignored the following yanked versions: 1.2\nERROR: too many icons",
+  "a reason that is followed by advice in the same line":
+    "packing\nThere are too many icons. Run `pack --prune` to fix that.",
+  "the message of a PowerShell error record":
+    "pack : too many icons\nAt D:\\a.ps1:2 char:1\n+ pack\n+ ~~~~\n    + CategoryInfo : NotSpecified: (:) []\n    + FullyQualifiedErrorId : Pack",
+  "the page that Next.js could not render":
+    'Error occurred prerendering page "/many icons".\n ✓ Generating static pages (2/2)\n> Export encountered errors on following paths:\n\t/a',
+  "the line below the heading of a configure script":
+    "configure: error: in `/src':\nconfigure: error: too many icons",
 };
 
 for (const [name, log] of Object.entries(CAUSES))
   test(`the cause is ${name}`, () => {
     assert.match(getCauseText(summarize(`${log}\n${GITHUB_STEP_FAILED}`))!, /many icons/);
   });
+
+for (const [kind, lines] of Object.entries({
+  "a count of results": [
+    "##[error]453 tests passed, 3 failed.",
+    "Tests ok 43/44",
+    "2 issues found. (ran in 9.1s)",
+    " [ERROR] Found 1 error",
+    "Snapshots:   0 total\nRan all test suites.",
+    "Files=2, Tests=9, 10 wallclock secs ( 0.02 usr  0.00 sys = 0.02 CPU)",
+  ],
+  "a skipped test": ["SKIP no Segmentation fault [a.phpt]", "cart: *** SKIPPED {init} ***"],
+  "a closing remark": [
+    "Try rerunning the command with --debug.",
+    "[*] 3 fixable with the `--fix` option.",
+    "(A slow disk can cause this)",
+    "If you think this is a bug, tell us",
+    " Container shop-db-1  Removed",
+    "##[error]🚨 Action failed",
+  ],
+}))
+  test(`${kind} is not the cause`, () => {
+    for (const line of lines)
+      assert.equal(
+        getCauseText(summarize(`too many icons\n${line}\n${GITHUB_STEP_FAILED}`)),
+        "too many icons",
+      );
+  });
+
+test("the heading of a list of failures gives way to its first item", () => {
+  const log = `Failures:\n\ttest72 FAILED\n${GITHUB_STEP_FAILED}`;
+  assert.equal(getCauseText(summarize(log)), "\ttest72 FAILED");
+});
+
+test("an HTTP status is no count of results", () => {
+  for (const line of ["12:00:01 ERROR 404: Not Found.", "Failed with status 503"])
+    assert.equal(getCauseText(summarize(`copied\n${line}\n${GITHUB_STEP_FAILED}`)), line);
+});
+
+test("a failed test is the cause although its runner goes on with other tests", () => {
+  for (const line of [
+    "00:02 +3 -1: cart adds [E]",
+    "##[group]❌ test/cart_test.dart: cart adds (failed)",
+    "t/cart.t ..... Dubious, test returned 1 (wstat 256, 0x100)",
+    "Testing shop.cart_SUITE: *** FAILED test case 6 of 6 ***",
+    "cart/adds    FAIL",
+  ])
+    assert.equal(getCauseText(summarize(`${line}\n${FILLER_LINES}\n${GITHUB_STEP_FAILED}`)), line);
+});
+
+const jenkinsLog = (stage: string, ending: string) =>
+  `[Pipeline] { (pack)\n${stage}\n[Pipeline] // stage\n[Pipeline] End of Pipeline\n${ending}\nFinished: FAILURE`;
+
+test("the error that ended a Jenkins pipeline is the cause, unless its stage has a diagnostic", () => {
+  for (const error of [
+    "ERROR: Could not find credentials entry with ID 'hub'",
+    "groovy.lang.MissingPropertyException: No such property: docker",
+  ]) {
+    const summary = summarize(jenkinsLog("copied", error));
+    assert.deepEqual([summary.failingStep, getCauseText(summary)], ["pack", error]);
+    assert.equal(getCauseText(summarize(jenkinsLog(LINT_ERROR, error))), LINT_ERROR);
+  }
+  const aside = jenkinsLog("too many icons", "Could not update commit status");
+  assert.equal(getCauseText(summarize(aside)), "too many icons");
+});
+
+test("the post actions of a Jenkins stage are not its cause", () => {
+  const stage = "too many icons\nPost stage\nRecording test results\nArchiving artifacts";
+  const log = jenkinsLog(stage, "ERROR: script returned exit code 1");
+  assert.equal(getCauseText(summarize(log)), "too many icons");
+});
+
+test("a command of several lines that Travis CI quotes is not its own cause", () => {
+  const log = `travis_time:start:1\n$ if true; then\ntoo many icons\nThe command "if true; then\n  pack --all\nfi" exited with 1.`;
+  assert.equal(getCauseText(summarize(log)), "too many icons");
+});
 
 test("the script and settings of a step are not its cause", () => {
   const header = "##[group]Run check\ncheck\nshell: bash\nenv:\n  LEVEL: ERROR\n##[endgroup]";

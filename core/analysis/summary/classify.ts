@@ -86,6 +86,9 @@ const BOILERPLATE = anyOf(
   /^(?:[*>] )?(?:Try:|Run with --|Get more help at|Deprecated Gradle|For more on this|Configuration cache entry|(?:You can u|U)se '--warning-mode|\d+ actionable task)/,
   /^g?make(?:\[\d+\])?: (?:Leaving|Entering|\*\*\* Waiting)|^\S+ recipe for target/,
   /^\s*(?:note: (?:This error originates|This is an issue with|run with `RUST_BACK)|hint: See above|\[end of output\]|\[notice\])/,
+  /^ERROR: (?:Ignored the following|usage: )/,
+  // The position and category in an error record of PowerShell.
+  /^At \S.* char:\d+$|^\s+\+ (?:CategoryInfo|FullyQualifiedErrorId) /,
   // Stack frames.
   /^\s+(?:File ".*", line \d|❯ .*:\d+:\d+$)|^Traceback \(most recent/,
   /^(?:\[\w+\])?\s+(?:at \S.*[\d)]$|from \S+:\d)|^\S+:\d+:in [`'][^']*'$/,
@@ -117,7 +120,8 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
     "other",
     anyOf(
       /^\s*(?:# Subtest|=== (?:RUN|CONT|PAUSE|NAME)|\[ RUN|▶|Compiling |Download(?:ing|ed) )/,
-      /^(?:##\[(?:group|command|debug)\]|\$ |\++ |> (?!Task .* FAILED))/,
+      /^SKIP /,
+      /^(?:##\[(?:group(?!.* \(failed\)$)|command|debug)\]|\$ |\++ |> (?!Task .* FAILED))/,
       /^[\s>]*\d* +\|/,
       /^\s*at /,
       /^\[\w+\]\s*$/,
@@ -144,7 +148,7 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
   [
     "verdict",
     anyOf(
-      /\bBUILD FAIL/,
+      /\bBUILD FAIL|^\[INFO\] .*\.\. ?FAILURE \[/,
       /^(?:#\d+ )?ERROR: (?:failed to (?:solve|build)|process .* did not complete)/,
       /^g?make(?:\[\d+\])?: \*\*\* \[/,
       /^FAIL(?:$|\t)/,
@@ -184,7 +188,9 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
       /^panic: |^fatal error: | panicked at /,
       /^Exception in thread |^Unhandled exception|Segmentation fault|undefined reference to/,
       /^\s*(?:[\w.]+\.)?Assertion\w*(?:Error|Exception)\b|[Aa]ssertion .{0,200}failed|^\s*(?:[Ee]rror: )?expect\(received\)|^\s*Failure\/Error:/,
-      /^\[ERROR\] Failed to execute goal/,
+      /^\[ERROR\] (?:Failed to execute goal|\S.* -> \[Help 1\]$)/,
+      /^(?:\S*\/)?ld(?:\.\w+)?: (?:error: |cannot find |(?:library|framework) .*not found)/,
+      /^dpkg: error processing |^Error occurred prerendering page /,
       /^\* What went wrong/,
       /^│ Error: /,
       /^\s*error [-•] .*\.dart:\d+:\d+ /,
@@ -205,12 +211,15 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
       /^(?:──|--) (?:\d+\. )?(?:Failure|Error)|^(?:Failure|Error) (?:→|->) |^• (?:Failure|\[FAILED\])|^\s*\[(?:FAIL|Fail)\] |^\[ +ERROR +\] .* @ \d/,
       /^\s+\[-\] .* [\d.]+m?s\b|^\S+ \| (?:FAILED|UNREACHABLE)! => /,
       /^ERROR: \w+ \([\w.]+\)$/,
+      /^\d\d:\d\d \+\d+.* \[E\]$|^##\[group\].* \(failed\)$/,
+      /\. Dubious, test returned |\*\*\* FAILED test case |\S\s+FAIL$/,
     ),
   ],
   [
     "exception",
     anyOf(
       /^\s*(?:[│┃■] +)?(?:# |Uncaught |Caused by: )?[\w.$:]*(?:Error|Exception)(?: \[\w+\])?(?: ?:|$)/,
+      /^[\w./+-]+: (?:fatal )?error: |is not recognized as /,
       /^\s*(?:error|fatal|E): |^error during build:|^ Error {2}\S|^Error! /,
       /^##\[error\]|^npm (?:ERR!|error) /,
       /\([\w:]+Error\)$|^Error in .* :|\bKilled(?:$| {2})|No space left on device/,
@@ -226,7 +235,7 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
 const LEVEL_TAG =
   /\b(?:ERR|EROR|FATA|FTL|CRIT|SEVERE|EMERG|PANIC|WA?RN)|(?:rror|atal|crit|emerg|arn|arning)[\]:>]/;
 const FAILURE_WORDS =
-  /\b(?:failed|failure|cannot|could not|unable to|denied|refused|timed out|killed|no such file|out of memory|not found|missing|invalid|crashed|mismatch|does not (?:exist|match))\b/i;
+  /\b(?:failed|failure|cannot|could not|couldn't|unable to|denied|refused|timed out|killed|no such file|out of memory|not found|missing|invalid|crashed|mismatch|does not (?:exist|match))\b/i;
 /** Matches wording such as `0 errors` or `failed=false`. */
 const NONE_FAILED =
   /\b(?:0|no) (?:\w+ )?(?:fail|error|warning)|(?:failed|failures?|errors?)[:=] *(?:0|null|nil|<nil>|false)\b/i;
@@ -235,10 +244,10 @@ const NONE_FAILED =
  * level above info matches, so extend it when adding a rule.
  */
 const NOTABLE =
-  /err|eror|alert|fail|fata|ftl|warn|wrn|crit|severe|emerg|panic|except|expect|not |unable|denied|refused|timed out|killed|no such|memory|fault|undefined|wrong|exit|aborted|missing|invalid|crashed|mismatch|unstable|no output|no space|exceeded|stopped|halted|dumped|lifecycle|[✗✖✕×✘●❌]|! =>|\.[a-z]\w*:\d+[: ]|"level": ?\d|"PRIORITY"|"\$date"/i;
+  /err|eror|alert|fail|fata|ftl|warn|wrn|crit|severe|emerg|panic|except|expect|not |couldn't|dubious|unable|denied|refused|timed out|killed|no such|memory|fault|undefined|wrong|exit|aborted|missing|invalid|crashed|mismatch|unstable|no output|no space|exceeded|stopped|halted|dumped|lifecycle|[✗✖✕×✘●❌]|! =>|\.[a-z]\w*:\d+[: ]|"level": ?\d|"PRIORITY"|"\$date"/i;
 /** The anchored part of the prefilter, which would otherwise be tried at every offset. */
 const NOTABLE_START =
-  /^(?:___|---- |rspec |\*\* |! |Can't|Diff in |>> |\s+\[-\]|E |\s*\d+\) |[EWF<][\d!]|\d\d-)/i;
+  /^(?:___|---- |rspec |\*\* |! |Can't|Diff in |>> |\s+\[-\]|E |\s*\d+\) |[EWF<][\d!]|\d\d-|\d\d:\d\d \+)/i;
 const LEVEL_ROLES: Readonly<Record<string, Role>> = {
   warn: "warning",
   error: "error",
@@ -260,7 +269,7 @@ const OPEN_BRACE = 0x7b;
  * earlier.
  */
 export function isRecap(text: string): boolean {
-  return /^(?:\* What went wrong|\[ERROR\] Failed to execute goal)|(?:Fail(?:ed|ing) tests|Tests in error):$|Execution failed for task|^[✖✗] [^(]*$|^ERROR: \S+BUILD(?:\.bazel)?:[\d:]+ .* failed/.test(
+  return /^(?:\* What went wrong|\[ERROR\] (?:Failed to execute goal|\S.* -> \[Help 1\]$))|(?:Fail(?:ed|ing) tests|Tests in error):$|Execution failed for task|^[✖✗] [^(]*$|^ERROR: \S+BUILD(?:\.bazel)?:[\d:]+ .* failed/.test(
     text,
   );
 }
@@ -277,36 +286,44 @@ const RELAYED_FAILURE = anyOf(
   /\bNX +Running targets? .* failed|^lerna ERR! .* (?:exited \d|std(?:out|err):$)|' errored after \d|: FAIL code \d|evaluation failed :\(|^\S+: exit \d+ \(|^Script .* returned with error code/,
   // Programs that ran another program.
   /\bfailed \(exit(?: code| status)?:? \d+\)$|\bscript \S+ failed to execute|^\s*× Failed to build |^The following build commands failed/,
+  /: error: (?:ld returned \d|linker command failed)|^E: Sub-process \S+ returned an error code/,
   /^error: failed to run custom build command|^\s*process didn't exit successfully|returned a non-zero code: \d+$/,
   /^(?:subprocess\.)?CalledProcessError: |^(?:##\[error\])?(?:Error: )?Command failed(?::| with)|did not complete successfully: exit code/,
 );
 /** A report of a failure that has no other words than these gives no reason. */
 const GENERIC_WORDS: ReadonlySet<string> = new Set(
-  `a aborting above all an and app are because build builds check checks ci code command compilation
+  `a aborting above action all an and app are because build builds check checks ci code command compilation
   compile compiler complete completed deploy deployment details did done due during err error errors execution exit
   exited exiting fail failed failure failures fatal finish finished fix for had has have in info
   information job jobs lint linting log logs more ms non not occurred of one or other output please previous
   process run s script see some status step task test tests the there to validation waiting warning was
   were with x zero`.split(/\s+/),
 );
+/** A line with a number and no other words than these and the generic ones only counts results. */
+const TALLY_WORDS =
+  /\b(?:assertions|cases|errors|failed|failures|(?<!not )found|ignored|issues?|ok|passed|pending|problems?|programs|ran|skipped|snapshots|subtests|success|suites|tests|total|warnings)\b/gi;
 /** What tools print after the reason: advice, links, timings and the files that they wrote. */
 const AFTERWORD = anyOf(
   // Quoted source code, and the lines that `docker build` repeats when a command fails.
-  /^[\s>]*\d+ [|│]|^\d+\.\d{1,3}(?: |$)|^ > \[.*\] RUN |^\S*Dockerfile\S*:\d+$|^npm notice|^https?:\S+$/,
-  /\b(?:[Tt]ry (?:running|again)|[Ff]or (?:more|further) (?:info|details|help)|[Ll]earn more|[Ss]ee (?:also|above|https?:)|[Rr]un [`'"].*[`'"] (?:to|for) )| --help\b/,
+  /^[\s>]*\d+ [|│]|^\d+\.\d{1,3}(?: |$)|^ > \[.*\] RUN |^\S*Dockerfile\S*:\d+$|^npm notice|^https?:\S+(?: |$)/,
+  /\b(?:[Tt]ry (?:(?:re-?)?running|again)|[Ff]or (?:more|further) (?:info|details|help)|[Ll]earn more|[Ss]ee (?:also|above|https?:)|[Rr]un [`'"].*[`'"] (?:to|for) )| --help\b/,
   /^To \w.*, (?:run|use)\b|^\s+(?:npm|npx|yarn|pnpm|pip|cargo|flutter) [a-z]|^\s*💡/,
   /^\W*(?:[Hh]int|[Hh]elp|[Nn]ote|[Tt]ip|[Uu]sage|Duration|Time|Elapsed(?: time)?):|^\W*(?:Done|Finished|Completed) in \d|^Wrote /,
+  /^\s*(?:If you |Please (?:see|refer|report|visit)\b)|^\(.*\)$|^\[\*\] \d+ fixable/,
+  /^Usage of |^Ran all test suites|^Files=\d+, Tests=|^\+ /,
+  /^\s*(?:Container|Network|Volume) \S+ +(?:Stopp|Remov)(?:ing|ed) *$/,
 );
 const BARE_HEADING = anyOf(
-  /^\W*(?:\d+\) )?(?:Failure|FAILURE|[Ee]rror|ERROR|What went wrong|Caused by):$/,
+  /^\W*(?:\d+\) )?(?:Failures?|FAILURE|[Ee]rror|ERROR|What went wrong|Caused by):$/,
   /^(?:\[\w+\] )?(?:\S*(?:Error|Exception): [\w ]{1,30} failed|error during build|.*[Bb]uild failed with \d+ errors?|Fail(?:ed|ing) tests):$/,
   /^Execution failed for task '[^']*'\.$|^\.\/\S+$/,
-  /^\s*CMake Error (?:at|in) .*:$|^\[ERROR\] Failed to execute goal .*(?:due to errors|failure|:)$/,
+  /^\s*(?:CMake Error (?:at|in)|configure: error: in) .*:$|^\[ERROR\] Failed to execute goal .*(?:due to errors|failure|:)$/,
   /^\s*> (?:\w+ ){1,3}failed$|^\s*> .*:$/,
 );
 /** Progress and success, in lines that have no role. */
 const PASSING = anyOf(
   /^\s*(?:=== (?:RUN|CONT|PAUSE|NAME)|\[ RUN|# Subtest|#\d+ (?:DONE|CACHED))|\bcoverage: [\d[]|\[no test files\]/,
+  /^SKIP |\bSKIPPED\b|^\d\d:\d\d \+\d+(?: [~-]\d+)*: /,
   /[✓✔✅]|\bPASS(?:ED)?\b|\b0 fail(?:ures|ed)\b|(?:\.\.\.|…) ?(?:ok|OK|done|Passed|Skipped)\b|\bFinished '.*' after/,
   /^(?!.*(?:\b[Nn]ot?\b|n't|\b[Oo]nly\b|fail)).*\b(?:[Ss]uccessful(?:ly)?|succeeded|passed|passing)\b/,
 );
@@ -326,19 +343,44 @@ export function isErrorLevel(level: string): boolean {
 
 export function isRelayedFailure(text: string): boolean {
   const head = text.slice(0, MAX_RULE_INPUT_LENGTH);
-  return RELAYED_FAILURE.test(head) || isGenericFailure(head);
+  return RELAYED_FAILURE.test(head) || isGenericFailure(head) || isTally(head);
+}
+
+function isTally(text: string): boolean {
+  const rest = text.replace(TALLY_WORDS, "");
+  if (rest === text || !hasOnlyGenericWords(rest)) return false;
+  // A lone number such as 404 is a status.
+  return /\d/.test(text) && !/^\D*[45]\d\d\W*$/.test(text);
+}
+
+/** Docker's final report has the reason itself, unless a command of the build failed. */
+export function isVerdictWithReason(text: string): boolean {
+  return /^ERROR: failed to (?:solve|build): /.test(text) && !text.includes("did not complete");
+}
+
+/** Whether `text` is the location of an error in `previous`, as rustc and Ruff print it. */
+export function locatesDiagnostic(text: string, previous: string): boolean {
+  return (
+    /^ +--> \S+:\d+:\d+$/.test(text) && /^(?:error: |[A-Z]+\d+ |[a-z]+-[a-z-]+: )/.test(previous)
+  );
 }
 
 function isGenericFailure(text: string): boolean {
   // A heading leads to the reason, and an HTTP status is one.
   if (!/fail|error/i.test(text) || /:(?: \|-)?$|\b[45]\d\d\b/.test(text)) return false;
+  return hasOnlyGenericWords(text);
+}
+
+function hasOnlyGenericWords(text: string): boolean {
   for (const [word] of text.matchAll(/\p{L}+/gu))
     if (!GENERIC_WORDS.has(word.toLowerCase())) return false;
   return true;
 }
 
 export function isAfterword(text: string): boolean {
-  return AFTERWORD.test(text.slice(0, MAX_RULE_INPUT_LENGTH));
+  // Advice may follow the reason in the same line.
+  const [firstSentence] = text.slice(0, MAX_RULE_INPUT_LENGTH).split(/(?<=[a-z]\.) (?=[A-Z])/, 1);
+  return AFTERWORD.test(firstSentence!);
 }
 
 /** Returns true for a line such as `Failure:`, whose content is on the next line. */

@@ -19,6 +19,7 @@ import {
   INDIRECT_STRENGTH,
   isCancellation,
   isEarlier,
+  SUSPECT_STRENGTH,
 } from "./rank-causes.ts";
 
 export interface Verdict {
@@ -85,6 +86,8 @@ const NEW_STEP = {
   isSkipped: false,
   hasAnnotation: false,
   isPastHeader: false,
+  isInPostActions: false,
+  isQuotingCommand: false,
 };
 
 /** Call `add` with each line and `startStep` between steps, then `finish` for the report. */
@@ -116,6 +119,7 @@ export class Job {
   /** The role of the CI system's final status line, unless errors have followed it. */
   #closingRole: "job-passed" | "job-ended" | undefined;
   #isListingSkipped = false;
+  #hasPipelineEnded = false;
   #linesSinceClosing = 0;
   #hasToolFailed = false;
   #hasFailureEvidence = false;
@@ -148,6 +152,10 @@ export class Job {
       else if (text === "[Pipeline] parallel") this.#parallel = {};
       else if (text === "[Pipeline] // parallel") this.#parallel = undefined;
       else if (text.startsWith("Failed in branch ")) this.#failBranch(line);
+      else if (text === "[Pipeline] End of Pipeline") this.#endPipeline();
+      else if (text === "Post stage") this.#step.isInPostActions = true;
+      if (this.#isQuotedCommand(line)) return;
+      if (role === "other" && this.#step.isInPostActions) return;
       // The success of one branch says nothing about the errors of another.
       if (role === "success" && this.#parallel !== undefined) return;
       if (LIST_HEADING.test(text))
@@ -229,6 +237,22 @@ export class Job {
     if (step.isScript) this.#stepCauses.discardEvidence();
   }
 
+  /** Jenkins prints the error that ended a pipeline after all of its stages. */
+  #endPipeline(): void {
+    // A pipeline without stages has all of its output in this section.
+    if (this.#lastStep === undefined) return;
+    this.startStep(this.labels);
+    this.#hasPipelineEnded = true;
+  }
+
+  /** Travis CI repeats a whole command in `The command "…" exited with 1`, with its line breaks. */
+  #isQuotedCommand({ role, text }: ClassifiedLine): boolean {
+    const step = this.#step;
+    if (!step.isQuotingCommand && !text.startsWith('The command "')) return false;
+    step.isQuotingCommand = role !== "exit" && !/" (?:exited with|failed)/.test(text);
+    return step.isQuotingCommand;
+  }
+
   /** The stage markers of parallel branches interleave, so only this line names the failed one. */
   #failBranch(line: TextLine): void {
     const best = this.#rankParallelStep();
@@ -295,8 +319,11 @@ export class Job {
     // GitLab and Jenkins report failure only at the end, so blame the last step. If that step shows
     // no cause, prefer a step in which a test or tool failed, because Jenkins can continue after it.
     this.#stepCauses.exit ??= this.#exitLine;
-    const last =
-      (endsAtFailure ? undefined : this.#lastStep) ?? this.#stepCauses.explain({ hasFailed: true });
+    const ending = this.#stepCauses.explain({ hasFailed: true });
+    const last = (endsAtFailure ? undefined : this.#lastStep) ?? ending;
+    const endsWithError = this.#hasPipelineEnded && (ending?.score ?? 0) > SUSPECT_STRENGTH;
+    if (endsWithError && last!.score <= INDIRECT_STRENGTH)
+      return { ...ending!, labels: last!.labels, exit: this.#exitLine };
     const hasReason = last !== undefined && last.score > ENDING_SCORE;
     const other = this.#highestScoringStep;
     const blamed = !hasReason && (other?.failedTests.length || other?.ending.length) ? other : last;

@@ -17,6 +17,8 @@ import {
   isRelayedFailure,
   isRunnerFailure,
   isStackFrame,
+  isVerdictWithReason,
+  locatesDiagnostic,
   type Role,
 } from "./classify.ts";
 import { copyLine, Excerpt, type TextLine } from "./excerpt.ts";
@@ -58,17 +60,19 @@ interface Candidate {
   readonly isInBaseline: boolean;
   strength: number;
   last: TextLine;
-  /** The number of stack frames in the section before `last`. */
+  /** The number of stack frames and other details in the section before `last`. */
   framesBefore: number;
 }
 
+/** The strength of a line whose wording alone suggests an error. */
+export const SUSPECT_STRENGTH = 60;
 /** The score of each role before any penalty. */
 const STRENGTHS: Partial<Record<Role, number>> = {
   cause: 100,
   failure: 88,
   exception: 70,
   error: 66,
-  suspect: 60,
+  suspect: SUSPECT_STRENGTH,
   verdict: 50,
 };
 /** The score of a failed step's last line, which other evidence has to beat. */
@@ -96,6 +100,8 @@ const ADJACENT_LINES = 3;
 const CONTEXT_LINES = 3;
 const ENDING_LINES = 12;
 const SPACE = 0x20;
+const USAGE = /^[Uu]sage(?::| of )/;
+const USAGE_HEADING = /^[A-Za-z ]{1,30}:$/;
 /** If the CI system reports a timeout or a lost runner, that line is the cause. */
 const TIMEOUT =
   /^(?!.*The command ").*(?:no output|exceeded the maximum|timed out|(?:took|ran) longer|shutdown signal)/i;
@@ -130,6 +136,8 @@ export class CauseRanker {
   #incompleteExcerpts: Excerpt[] = [];
   #position = 0;
   #frames = 0;
+  /** What the indented lines that follow belong to. */
+  #block: "error" | "usage" | undefined;
   #lastSuccessPosition = 0;
 
   constructor(labels: Labels) {
@@ -144,7 +152,10 @@ export class CauseRanker {
       return;
     }
     this.#position = line.position;
-    if (line.text.charCodeAt(0) <= SPACE && isStackFrame(line.text)) this.#frames++;
+    const isIndented = line.text.charCodeAt(0) <= SPACE;
+    const isDetail = this.#continuesBlock(line, isIndented);
+    if (isDetail || (isIndented && isStackFrame(line.text))) this.#frames++;
+    if (isIndented) this.#promoteLocatedLine(line);
     this.#tests.add(line.text, role, this.#recentLines[this.#recentLines.length - 1]?.text);
     if (role === "passed" || role === "success") this.#demoteCandidates(role);
     if (this.#incompleteExcerpts.length > 0) {
@@ -154,7 +165,7 @@ export class CauseRanker {
     const isCandidate = role !== "other" && role in STRENGTHS;
     const excerpt = isCandidate || line.isError ? this.#recordFirst(line) : undefined;
     if (isCandidate) this.#recordCandidate(line, excerpt);
-    this.#recentLines.push(line);
+    if (!isDetail || this.#block !== "usage") this.#recentLines.push(line);
   }
 
   /** A faster `add` for a JSON line without a role. */
@@ -164,6 +175,7 @@ export class CauseRanker {
       this.add(line);
       return;
     }
+    this.#block = undefined;
     this.#position = line.position;
     this.#recentLines.push(line);
   }
@@ -242,6 +254,26 @@ export class CauseRanker {
     };
   }
 
+  /** Whether the line is a detail of the error above it, or a part of a program's usage text. */
+  #continuesBlock({ role, text }: ClassifiedLine, isIndented: boolean): boolean {
+    if (role !== "other")
+      this.#block = role === "exception" || role === "error" ? "error" : undefined;
+    else if (isIndented || (this.#block === "usage" && USAGE_HEADING.test(text)))
+      return this.#block !== undefined;
+    else this.#block = USAGE.test(text) ? "usage" : undefined;
+    return false;
+  }
+
+  /** Some diagnostics can be told from other text only by the location on their next line. */
+  #promoteLocatedLine({ text, position }: ClassifiedLine): void {
+    const previous = this.#recentLines.at(-1);
+    if (previous?.position !== position - 1 || !locatesDiagnostic(text, previous.text)) return;
+    // The line must not be part of its own context.
+    this.#recentLines.pop();
+    this.#recordCandidate({ ...previous, role: "cause" }, undefined);
+    this.#recentLines.push(previous);
+  }
+
   #rank(end: number | undefined): (Candidate & { score: number })[] {
     const ranked = [...this.#candidates.values()]
       .flat()
@@ -264,7 +296,7 @@ export class CauseRanker {
   ): number {
     if (isInBaseline) return 0;
     if (end === undefined) return strength;
-    // A long stack trace does not make its exception any older.
+    // A long stack trace or list of details does not make its error any older.
     const distance = Math.max(0, end - last.position - (this.#frames - framesBefore));
     // Compilers and test runners continue after a failure, so their reports are often far from the
     // end. Their penalty grows in coarse steps, so that nearby reports tie and the first one wins.
@@ -384,6 +416,7 @@ export class CauseRanker {
   #getInitialStrength({ role, text }: ClassifiedLine): number {
     // Gradle names the task here, and gives the reason elsewhere.
     if (text.startsWith("> Task ")) return STRENGTHS.verdict!;
+    if (role === "verdict" && isVerdictWithReason(text)) return INDIRECT_STRENGTH;
     // The strength check excludes a failure that was demoted or is only a recap.
     const isInFailedTest =
       role === "exception" &&
