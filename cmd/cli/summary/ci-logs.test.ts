@@ -525,6 +525,8 @@ for (const [kind, lines] of Object.entries({
     "If you think this is a bug, tell us",
     " Container shop-db-1  Removed",
     "##[error]🚨 Action failed",
+    "Node 20 is being deprecated. This workflow is running with Node 24 by default.",
+    "Documentation: https://shop.example/icons",
   ],
 }))
   test(`${kind} is not the cause`, () => {
@@ -552,6 +554,7 @@ test("a failed test is the cause although its runner goes on with other tests", 
     "t/cart.t ..... Dubious, test returned 1 (wstat 256, 0x100)",
     "Testing shop.cart_SUITE: *** FAILED test case 6 of 6 ***",
     "cart/adds    FAIL",
+    "    Shop.CartTests.Adds [FAIL]",
   ])
     assert.equal(getCauseText(summarize(`${line}\n${FILLER_LINES}\n${GITHUB_STEP_FAILED}`)), line);
 });
@@ -579,8 +582,15 @@ test("the post actions of a Jenkins stage are not its cause", () => {
 });
 
 test("a command of several lines that Travis CI quotes is not its own cause", () => {
-  const log = `travis_time:start:1\n$ if true; then\ntoo many icons\nThe command "if true; then\n  pack --all\nfi" exited with 1.`;
+  const log = `travis_time:start:1\n$ if true; then\ntoo many icons\ntravis_time:end:1\n\nThe command "if true; then\n  pack --all\nfi" exited with 1.`;
   assert.equal(getCauseText(summarize(log)), "too many icons");
+});
+
+test("a program's line that begins like Travis CI's report hides nothing", () => {
+  const log = `The command "pack" is slow.\n${LINT_ERROR}\n${GITHUB_STEP_FAILED}`;
+  assert.equal(getCauseText(summarize(log)), LINT_ERROR);
+  const travis = `travis_time:start:1\n$ lint\n${log.replace(GITHUB_STEP_FAILED, 'The command "lint" exited with 1.')}`;
+  assert.equal(getCauseText(summarize(travis)), LINT_ERROR);
 });
 
 test("the script and settings of a step are not its cause", () => {

@@ -212,7 +212,7 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
       /^\s+\[-\] .* [\d.]+m?s\b|^\S+ \| (?:FAILED|UNREACHABLE)! => /,
       /^ERROR: \w+ \([\w.]+\)$/,
       /^\d\d:\d\d \+\d+.* \[E\]$|^##\[group\].* \(failed\)$/,
-      /\. Dubious, test returned |\*\*\* FAILED test case |\S\s+FAIL$/,
+      /\. Dubious, test returned |\*\*\* FAILED test case |\S\s+(?:FAIL|\[FAIL\])$/,
     ),
   ],
   [
@@ -310,6 +310,7 @@ const AFTERWORD = anyOf(
   /^To \w.*, (?:run|use)\b|^\s+(?:npm|npx|yarn|pnpm|pip|cargo|flutter) [a-z]|^\s*💡/,
   /^\W*(?:[Hh]int|[Hh]elp|[Nn]ote|[Tt]ip|[Uu]sage|Duration|Time|Elapsed(?: time)?):|^\W*(?:Done|Finished|Completed) in \d|^Wrote /,
   /^\s*(?:If you |Please (?:see|refer|report|visit)\b)|^\(.*\)$|^\[\*\] \d+ fixable/,
+  /^Node(?:\.js)? \d+ (?:is being|actions are) deprecated|^(?:Docs|Documentation|More info): https?:/,
   /^Usage of |^Ran all test suites|^Files=\d+, Tests=|^\+ /,
   /^\s*(?:Container|Network|Volume) \S+ +(?:Stopp|Remov)(?:ing|ed) *$/,
 );

@@ -87,7 +87,6 @@ const NEW_STEP = {
   hasAnnotation: false,
   isPastHeader: false,
   isInPostActions: false,
-  isQuotingCommand: false,
 };
 
 /** Call `add` with each line and `startStep` between steps, then `finish` for the report. */
@@ -154,7 +153,6 @@ export class Job {
       else if (text.startsWith("Failed in branch ")) this.#failBranch(line);
       else if (text === "[Pipeline] End of Pipeline") this.#endPipeline();
       else if (text === "Post stage") this.#step.isInPostActions = true;
-      if (this.#isQuotedCommand(line)) return;
       if (role === "other" && this.#step.isInPostActions) return;
       // The success of one branch says nothing about the errors of another.
       if (role === "success" && this.#parallel !== undefined) return;
@@ -243,14 +241,6 @@ export class Job {
     if (this.#lastStep === undefined) return;
     this.startStep(this.labels);
     this.#hasPipelineEnded = true;
-  }
-
-  /** Travis CI repeats a whole command in `The command "…" exited with 1`, with its line breaks. */
-  #isQuotedCommand({ role, text }: ClassifiedLine): boolean {
-    const step = this.#step;
-    if (!step.isQuotingCommand && !text.startsWith('The command "')) return false;
-    step.isQuotingCommand = role !== "exit" && !/" (?:exited with|failed)/.test(text);
-    return step.isQuotingCommand;
   }
 
   /** The stage markers of parallel branches interleave, so only this line names the failed one. */

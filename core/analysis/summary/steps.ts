@@ -15,6 +15,7 @@ const TRAVIS_MARKER = /travis_(?:time|fold):(?:start|end):[\w.:=,-]*\r?/g;
 /** Matches `" exited with 1.` at the end of a line that lacks the opening words of that report. */
 const TRAVIS_EXIT_END =
   /^(?!.*(?:The command|ERROR:) ").*" (?:failed and )?exited with [1-9]\d*(?: during .{0,30})?\.$/;
+const TRAVIS_QUOTE_END = /" (?:exited with|failed)/;
 const GITLAB_MARKER = /section_(?:start|end):\d{10}:[^\r]*\r?/g;
 /** Captures a group's name, but skips the similar lines of Go tests and diffs. */
 const BUILDKITE_GROUP = /^(?:~~~|---|\+\+\+) (?!FAIL|PASS|SKIP|[ab]?\/|[Ee]xpected|[Aa]ctual)(.+)/;
@@ -30,6 +31,8 @@ export class StepTracker {
   /** The duration of the step that just ended, if the last line read had a Travis CI end marker. */
   endedStepDurationMs: number | undefined;
   #expectsDuration = false;
+  /** After a command, Travis CI quotes it with its line breaks in `The command "…" exited with 1`. */
+  #report: "expected" | "quoting" | undefined;
 
   /**
    * Updates the open steps from a raw `line`. `message` is the same line without prefixes and
@@ -58,6 +61,11 @@ export class StepTracker {
       const name = BUILDKITE_GROUP.exec(text)?.[1];
       if (name !== undefined) this.open = [copyText(name)];
     }
+    if (this.#report !== undefined && text !== "") {
+      const isReport = this.#report === "quoting" || text.startsWith('The command "');
+      this.#report = isReport && !TRAVIS_QUOTE_END.test(text) ? "quoting" : undefined;
+      if (this.#report === "quoting") return "";
+    }
     // This is the last line of a multi-line `The command "…" exited with 1`. Restore the opening
     // words so that it is recognised as an exit status.
     if (this.isTravis && TRAVIS_EXIT_END.test(text)) return `The command "… ${text}`;
@@ -70,6 +78,8 @@ export class StepTracker {
       this.endedStepDurationMs = Math.floor(Number(durationNs) / 1e6);
       this.#expectsDuration = false;
     }
+    if (text.includes("travis_time:start:")) this.#report = undefined;
+    else if (text.includes("travis_time:end:")) this.#report = "expected";
     this.#expectsCommand ||= text.includes("travis_time:start:");
     this.isTravis ||= this.#expectsCommand;
   }
