@@ -477,6 +477,11 @@ const CAUSES = {
     "too many icons\nTo address all issues, run:\n  npm run prune",
   "an error in a failed task of Ansible":
     'web | FAILED! => {"msg": "too many icons"}\nCRITICAL Ansible return code was 2',
+  "a diagnostic behind the prefix of a pnpm workspace": `apps/web lint:   2:9  error  too many icons\n${FILLER_LINES}\napps/web lint: ✖ 2 problems (1 error, 1 warning)`,
+  "a diagnostic far above a recap that has a prefix": `[  +12 ms] e: a.kt:1:5 too many icons\n${`${FILLER_LINES}\n`.repeat(10)}[        ] * What went wrong:\n[        ] Execution failed for task ':a'.`,
+  "an error whose code pnpm sets in thin spaces":
+    "\u2009ERR_PNPM_ICONS\u2009 Too many icons\nThis setting is on by default.",
+  "the line above a script's bare result": "too many icons\n  Result: FAIL",
   "a program's error above its indented details": `pack: error: too many icons\n${FILLER_LINES.replace(/^/gm, "  ")}`,
   "the line above a usage text":
     "too many icons\nUsage of pack:\n  -n int\n    \tthe limit\nFlags:\n  -h  shows this",

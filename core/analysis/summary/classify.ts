@@ -73,7 +73,7 @@ const SUCCESS_RULES: readonly (readonly [Role, RegExp])[] = [
 const ANY_SUCCESS_RULE = anyOf(...SUCCESS_RULES.map(([, pattern]) => pattern));
 /** What build tools and task runners put before the output of the programs that they run. */
 const TOOL_PREFIX =
-  /^\s*(?:(?:##\[error\]|\[(?!warn|debug)[\w:. -]{1,30}\]:? |[\w@/-]+:[a-z][\w:-]*: |npm (?:ERR!|error) |❌|\d+>|(?:[\d/-]{10} )?\d\d:\d\d:\d\d )\s*){0,2}/i;
+  /^\s*(?:(?:##\[error\]|\[(?!warn|debug)[\w:.+ -]{1,30}\]:? |[\w@.-]+\/[\w./-]+ [a-z][\w:-]*: |[\w@/-]+:[a-z][\w:-]*: |npm (?:ERR!|error) |❌|\d+>|(?:[\d/-]{10} )?\d\d:\d\d:\d\d )\s*){0,2}/i;
 /** Advice and bookkeeping that tools print after any failure. */
 const BOILERPLATE = anyOf(
   // Lines with almost no text, such as separators.
@@ -180,7 +180,7 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
       // Diagnostics that start with a source location, such as `a.go:3:7: …` or `a.ts(3,7): error`.
       /^(?:##\[error\]|\[ERROR\] |e: )?\S+\.[a-zA-Z]\w*(?::\d+:\d+:? (?! |in |\+0x)|:\d+:? [A-Z]+\d{3}|:\[\d+,\d+\] |(?::\d+|\(\d+(?:,\d+)?\)): (?:fatal |syntax )?(?:[Ee]rror|Failure\b))/,
       /^error\[\w+\]|^Diff in .*\d:$|^>> Issue: \[/,
-      /^\s+\d+:\d+\s+(?:error|✖) /,
+      /^\s*\d+:\d+\s+(?:error|✖) /,
       /^\S+\.[a-z]+:[\d:(),-]+: error\b|^Warning, treated as error|^Can't locate \S+ in @INC/,
       /^E {2,}\S/,
       /^\s*--- FAIL/,
@@ -226,7 +226,7 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
       /: (?:command )?not found$/,
       /^\S+: line \d+: .*(?:No such file or directory|Permission denied|syntax error)/,
       /^\s*(?:Fatal error|Error \(\d+\)|Module not found|\w+ Exception): |^curl: \(\d+\) .*(?:[Ff]ail|error|not )/,
-      /^(?:docker: )?Error (?:response from daemon|from server)|^\s*ERR_[A-Z_]+ |^Type error: |heap out of memory/,
+      /^(?:docker: )?Error (?:response from daemon|from server)|^\s*ERR_[A-Z_]+\s|^Type error: |heap out of memory/,
     ),
   ],
 ];
@@ -269,10 +269,13 @@ const OPEN_BRACE = 0x7b;
  * earlier.
  */
 export function isRecap(text: string): boolean {
-  return /^(?:\* What went wrong|\[ERROR\] (?:Failed to execute goal|\S.* -> \[Help 1\]$))|(?:Fail(?:ed|ing) tests|Tests in error):$|Execution failed for task|^[✖✗] [^(]*$|^ERROR: \S+BUILD(?:\.bazel)?:[\d:]+ .* failed/.test(
-    text,
-  );
+  const inner = text.replace(TOOL_PREFIX, "");
+  // Indentation is no prefix: a cross that is indented marks a test.
+  return RECAP.test(text) || (inner !== text.trimStart() && RECAP.test(inner));
 }
+
+const RECAP =
+  /^(?:\* What went wrong|\[ERROR\] (?:Failed to execute goal|\S.* -> \[Help 1\]$))|(?:Fail(?:ed|ing) tests|Tests in error):$|Execution failed for task|^[✖✗] [^(]*$|^ERROR: \S+BUILD(?:\.bazel)?:[\d:]+ .* failed/;
 
 /** Lines that only pass on that something else failed. */
 const RELAYED_FAILURE = anyOf(
@@ -296,7 +299,7 @@ const GENERIC_WORDS: ReadonlySet<string> = new Set(
   compile compiler complete completed deploy deployment details did done due during err error errors execution exit
   exited exiting fail failed failure failures fatal finish finished fix for had has have in info
   information job jobs lint linting log logs more ms non not occurred of one or other output please previous
-  process run s script see some status step task test tests the there to validation waiting warning was
+  process result run s script see some status step task test tests the there to validation waiting warning was
   were with x zero`.split(/\s+/),
 );
 /** A line with a number and no other words than these and the generic ones only counts results. */
