@@ -400,6 +400,7 @@ test("a task runner's report gives way to the error above it", () => {
     "subprocess.CalledProcessError: Command '['icons']' returned non-zero exit status 1.",
     "Error: Command failed: node icons.js",
     "Error: icons failed (exit 2)",
+    "ERROR: (pack) [/usr/bin/ssh] exited with return code [255].",
     "> Task :icons FAILED",
     "Error: running icons in the sandbox: exit status 2",
     "❌ Lint failed, see the output above",
@@ -596,6 +597,25 @@ test("a program's line that begins like Travis CI's report hides nothing", () =>
   assert.equal(getCauseText(summarize(log)), LINT_ERROR);
   const travis = `travis_time:start:1\n$ lint\n${log.replace(GITHUB_STEP_FAILED, 'The command "lint" exited with 1.')}`;
   assert.equal(getCauseText(summarize(travis)), LINT_ERROR);
+});
+
+test("the further lines of an annotation, which gh prints without a time, stay in their step", () => {
+  for (const step of ["UNKNOWN STEP", "Run tests"]) {
+    const timed = (text: string) => `test\t${step}\t2026-01-01T00:00:00.0000000Z ${text}`;
+    const summary = summarize(
+      [
+        timed("##[group]Run tests"),
+        timed("##[error]Could not pack"),
+        `test\t${step}\t`,
+        `test\t${step}\t${LINT_ERROR}`,
+        timed(GITHUB_STEP_FAILED),
+      ].join("\n"),
+    );
+    assert.deepEqual([summary.jobs.length, getCauseText(summary)], [1, LINT_ERROR]);
+    assert.match(summary.failingStep!, /tests/);
+    const damaged = `${timed("##[group]Run a")}\n${timed("too many icons")}\n${timed("##[error]Too many retries.")}\n${timed("Post job cleanup.").replace("2026", "ï»¿2026")}`;
+    assert.match(getCauseText(summarize(damaged))!, /many icons/);
+  }
 });
 
 test("the script and settings of a step are not its cause", () => {

@@ -279,7 +279,7 @@ const RECAP =
 
 /** Lines that only pass on that something else failed. */
 const RELAYED_FAILURE = anyOf(
-  /\b(?:exited|exit(?= with)|failed|finished|terminated|returned|completed) (?:with |a )?(?:non-zero )?(?:exit |error |return )?(?:code|status|value)?[ :('=]*(?:1?\d\d?|25\d)[)'.!]*$/,
+  /\b(?:exited|exit(?= with)|failed|finished|terminated|returned|completed) (?:with |a )?(?:non-zero )?(?:exit |error |return )?(?:code|status|value)?[ :('=[]*(?:1?\d\d?|25\d)[)\]'.!]*$/,
   /(?:^|[Ee]rror\W+|: )exit (?:status|code):? \d+$/,
   /^\W*(?:\w+ ){0,2}(?:[Bb]uild|[Tt]ests?|[Cc]ommand|[Jj]ob|[Ss]cript|[Cc]hecks?|run) (?:FAILED|[Ff]ailed)\W*$/,
   /^\W*(?:FAILED|Failed)\W*(?:\d+ [Tt]ests?|to compile\.)?$|^Failed in branch |did NOT complete successfully/,

@@ -290,7 +290,8 @@ export class Summarizer {
     const { line, number, timeMs } = entry;
     const unwrapped = unwrap(line);
     const message = entry.message ?? unwrapped.message;
-    const visible = source.tracker.read(line, message);
+    const continuation = readContinuation(source, unwrapped);
+    const visible = source.tracker.read(line, continuation ?? message);
     const { isTravis, endedStepDurationMs } = source.tracker;
     // Travis CI reports only a duration, so the step is recorded as running from 0 to that
     // duration.
@@ -300,7 +301,10 @@ export class Summarizer {
     }
     // Travis CI adds no timestamps, so any in its logs are only dates that a program printed.
     const stepTimeMs = isTravis ? undefined : timeMs;
-    const job = this.#selectJob(source, unwrapped, stepTimeMs);
+    const job =
+      continuation === undefined
+        ? this.#selectJob(source, unwrapped, stepTimeMs)
+        : source.last!.job;
     const { role, text, level, isEcho } = classifyLine(entry, message, visible);
     this.#counts.lines++;
     if (level === "suspect") this.#counts.suspects++;
@@ -399,6 +403,20 @@ export class Summarizer {
       });
     return this.#steps.get(key);
   }
+}
+
+/**
+ * `gh run view --log` prints the further lines of an annotation with the job and step, but without
+ * the time by which its prefix is recognised. Returns the text of such a line.
+ */
+function readContinuation({ last }: Source, { labels, message }: Unwrapped): string | undefined {
+  if (last === undefined || last.key === "" || labels.length > 0) return undefined;
+  const job = labelValue(last.job.labels, "job");
+  if (job === "" || !message.startsWith(`${job}\t`)) return undefined;
+  const stepEnd = message.indexOf("\t", job.length + 1);
+  const text = stepEnd < 0 ? "" : message.slice(stepEnd + 1);
+  // The first line of a step has a time, behind a byte order mark that may have been misdecoded.
+  return /^\S{1,6}\d{4}-\d\d-\d\dT/.test(text) ? undefined : text;
 }
 
 function extendStep(step: StepSpan | undefined, timeMs: number | undefined): void {
