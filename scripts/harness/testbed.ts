@@ -23,7 +23,7 @@ const SAMPLE_INTERVAL_MS = 20;
 const METRICS_TIMEOUT_MS = 3000;
 
 /** The limits of the reference deployment in MiB, and that of a small single process ("all"). */
-const DEFAULT_LIMITS_MIB: Readonly<Record<string, number>> = {
+export const REFERENCE_LIMITS_MIB: Readonly<Record<string, number>> = {
   all: 256,
   gateway: 256,
   distributor: 256,
@@ -189,7 +189,7 @@ export class Testbed {
   /** Returns the limit of a member such as "ingester-0". */
   limitMib(name: string): number {
     const role = name.replace(/-\d+$/, "");
-    return this.options.limitsMib[role] ?? DEFAULT_LIMITS_MIB[role]!;
+    return this.options.limitsMib[role] ?? REFERENCE_LIMITS_MIB[role]!;
   }
 
   /** Starts members under their memory limits. `["all"]` starts a single process. */
@@ -256,7 +256,7 @@ export class Testbed {
 }
 
 /** Returns the command prefix that shows a process the given memory limit. */
-function limitCommand(limitBytes: number): string[] {
+export function limitCommand(limitBytes: number): string[] {
   const script = `mount -t tmpfs none /sys/fs/cgroup && echo ${limitBytes} > /sys/fs/cgroup/memory.max && exec "$@"`;
   // `-m` creates a mount namespace. Users other than root also need `-r`, which maps them to root.
   return ["unshare", process.getuid?.() === 0 ? "-m" : "-rm", "sh", "-c", script, "sh"];

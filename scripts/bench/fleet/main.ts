@@ -24,6 +24,7 @@ import {
 import { measureLive } from "./live.ts";
 import { createLivePlan } from "./live-plan.ts";
 import { createOwnPlan, measureOwnLogs, type OwnPlan } from "./own-logs.ts";
+import { createProductionPlan, measureProduction } from "./production.ts";
 import { type Column, findProblems, formatTable } from "./report.ts";
 import { type StoredPlan, StoredRun } from "./stored.ts";
 import { StoredLoad } from "./stored-load.ts";
@@ -85,7 +86,15 @@ own: your logs and LogQL queries; not on VictoriaLogs
 
 cluster: one process, the reference roles, the chart, and Loki's roles
   --rate N         lines a second; default: 30
-  --streams N      active streams; default: about 300`;
+  --streams N      active streams; default: about 300
+
+production: the small pushes of 50 nodes, a dashboard, a kill and a flush
+  --streams N      active streams; default: 2000
+  --gb N           gigabytes a day; default: 100
+  --minutes N      minutes to load; default: 6
+  --speed N        load them N times as fast as real time; default: 3
+  --limit MIB      the memory limit, at which the server is killed
+  --roles          the reference roles under their limits; not VictoriaLogs`;
 
 const PEER_MODULE = "github.com/VictoriaMetrics/VictoriaLogs/app/victoria-logs@v1.52.2";
 
@@ -96,6 +105,11 @@ const options = {
   rate: stringOption,
   tenants: stringOption,
   streams: stringOption,
+  gb: stringOption,
+  minutes: stringOption,
+  speed: stringOption,
+  limit: stringOption,
+  roles: booleanOption,
   loki: stringOption,
   logs: stringOption,
   seed: stringOption,
@@ -166,6 +180,7 @@ const runners = {
     if (plan.queries.recent.length === 0) exitWithUsageError(`no family matches ${only}`);
     return runCluster(subjects, plan, folder);
   },
+  production: runProduction,
 };
 
 console.log(`Seed ${seed}. In parentheses: the first column divided by this one.`);
@@ -211,6 +226,22 @@ function createStoredRunner(defaults: StoredDefaults) {
 async function* runWide(folder: string): AsyncGenerator<Column> {
   const plan = createWidePlan({ seed, tenants, streams, nowMs: Date.now() });
   for (const [name, subject] of subjects) yield await measureWide(name, subject, plan, folder);
+}
+
+async function* runProduction(folder: string): AsyncGenerator<Column> {
+  const plan = createProductionPlan({
+    seed,
+    only,
+    streams: integerFlag("streams", 2000, 1e6),
+    gbPerDay: integerFlag("gb", 100, 10_000),
+    minutes: integerFlag("minutes", 6, 1440),
+    speed: integerFlag("speed", 3, 1000),
+    limitMib: flags.limit === undefined ? undefined : integerFlag("limit", 1, 1e6),
+    hasRoles: flags.roles,
+  });
+  if (plan.adHocQueries.length === 0) exitWithUsageError(`no family matches ${only}`);
+  for (const [name, subject] of subjects)
+    if (!flags.roles || subject.program) yield await measureProduction(name, subject, plan, folder);
 }
 
 async function* runOwn(folder: string): AsyncGenerator<Column> {
@@ -306,11 +337,7 @@ function parseFlags() {
   }
 }
 
-function integerFlag(
-  name: "seed" | "days" | "lines" | "draws" | "rate" | "tenants" | "streams",
-  fallback: number,
-  max: number,
-): number {
+function integerFlag(name: keyof typeof options, fallback: number, max: number): number {
   const value = Number(flags[name] ?? fallback);
   if (!Number.isInteger(value) || value < 1 || value > max)
     exitWithUsageError(`--${name} must be an integer from 1 to ${max}`);

@@ -29,6 +29,8 @@ export interface Column {
   readonly rows: Rows;
   /** One measurement per query, in the same order in every column. */
   readonly answers: readonly QueryMeasurement[];
+  /** Failures that are not those of the answers. */
+  readonly problems?: readonly string[];
 }
 
 interface Series {
@@ -95,7 +97,8 @@ export function formatMarkdown(header: readonly string[], body: readonly string[
 
 /** Describes each query that failed, or whose result differs from that of the first column. */
 export function* findProblems(columns: readonly Column[]): Generator<string> {
-  for (const { name, answers } of columns) {
+  for (const { name, answers, problems } of columns) {
+    for (const problem of new Set(problems)) yield `${name}: ${problem}`;
     for (const [index, { query, digest, error }] of answers.entries()) {
       const expected = columns[0]!.answers[index]!.digest;
       if (error !== undefined) yield `${name}: ${error}: ${query.logql}`;

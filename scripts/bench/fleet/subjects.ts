@@ -10,7 +10,9 @@ import {
 import { openCheckout } from "../../harness/checkout.ts";
 import { Child } from "../../harness/processes.ts";
 import { baseSettings, HOST, type Storage } from "../../harness/settings.ts";
+import { limitCommand, MIB } from "../../harness/testbed.ts";
 import { freePorts } from "../../integration/free-port.ts";
+import type { Topology } from "./cluster-topologies.ts";
 import type { Query } from "./queries.ts";
 
 const LINE_LIMIT = "1000";
@@ -23,8 +25,10 @@ export const NO_RESULTS_CACHE: Settings = { query_range: { cache_results: false 
 export interface Subject {
   /** Whether it runs the LogQL that a search is translated to, which has additions. */
   readonly runsSearches?: boolean;
-  /** `overrides` are settings in Loki's form, which VictoriaLogs does not need. */
-  start(storage: Storage, overrides?: Settings): Promise<Server>;
+  /** Set if it takes Loki's configuration, and so can run as any role. */
+  readonly program?: Program;
+  /** `overrides` are settings in Loki's form. VictoriaLogs needs neither those nor a memory limit. */
+  start(storage: Storage, overrides?: Settings, limitMib?: number): Promise<Server>;
 }
 
 export interface Server {
@@ -38,6 +42,8 @@ export interface Server {
   /** One URL for each process that holds unflushed lines. */
   readonly flushUrls: readonly string[];
   queryUrl(query: Query): string;
+  /** Kills a process, and starts it again. */
+  readonly restart?: (role: string) => Promise<void>;
 }
 
 /** Optional compaction steps: `join` merges small chunks, and `pack` recompresses chunks. */
@@ -102,11 +108,12 @@ export class Loki implements Subject {
     this.program = { command: [resolve(Bun.which(path) ?? path)], env: {} };
   }
 
-  start(storage: Storage, overrides: Settings = {}): Promise<Server> {
-    return startMembers(this.program, storage, ["all"], (name, { getAddress }) => {
+  start(storage: Storage, overrides: Settings = {}, limitMib?: number): Promise<Server> {
+    const getOverrides: typeof memberSettings = (name, { getAddress }) => {
       const memberlist = { bind_addr: [HOST], bind_port: getAddress(name).port + 2 };
       return mergeSettings({ memberlist }, overrides);
-    });
+    };
+    return startMembers(this.program, storage, ["all"], getOverrides, limitMib);
   }
 }
 
@@ -122,8 +129,8 @@ export class Lokits implements Subject {
     return new Lokits(await openCheckout(checkout));
   }
 
-  start(storage: Storage, overrides: Settings = {}): Promise<Server> {
-    return startMembers(this.program, storage, ["all"], () => overrides);
+  start(storage: Storage, overrides: Settings = {}, limitMib?: number): Promise<Server> {
+    return startMembers(this.program, storage, ["all"], () => overrides, limitMib);
   }
 
   /**
@@ -166,32 +173,54 @@ function holdsLines(name: string): boolean {
   return name === "all" || name.startsWith("ingester");
 }
 
-async function startMembers(
+function startMembers(
   program: Program,
   storage: Storage,
-  roles: readonly string[],
+  members: readonly string[],
   getOverrides: typeof memberSettings,
+  limitMib?: number,
 ): Promise<Server> {
-  const cluster = await new TestCluster({
-    program,
-    folder: storage.folder,
-    roles,
+  const ingesters = members.filter(holdsLines);
+  return startTopology(program, storage.folder, () => limitMib, {
+    members,
+    groups: { write: members, read: members, ingesters, ringWatchers: [] },
     configure: (name, layout) =>
       mergeSettings(
         baseSettings(storage, layout.getAddress(name).port),
         getOverrides(name, layout),
       ),
-  }).start();
-  const url = cluster.url(roles[0]!);
+  });
+}
+
+/** Requests go to the first member of their group. */
+export async function startTopology(
+  program: Program,
+  folder: string,
+  getLimitMib: (member: string) => number | undefined,
+  { members: roles, groups, configure }: Topology,
+): Promise<Server> {
+  const before = (name: string) => {
+    const limitMib = getLimitMib(name);
+    return limitMib === undefined ? [] : limitCommand(limitMib * MIB);
+  };
+  const cluster = await new TestCluster({ program, folder, roles, configure, before }).start();
+  const url = cluster.url(groups.read[0]!);
+  const processes = new Map(roles.map((name) => [name, cluster.child(name)]));
   return {
     url,
     language: "LogQL",
     tenantHeader: "X-Scope-OrgID",
-    processes: new Map(roles.map((name) => [name, cluster.child(name)])),
+    processes,
     readyUrl: `${url}/ready`,
-    pushUrl: `${url}/loki/api/v1/push`,
-    flushUrls: roles.filter(holdsLines).map((name) => `${cluster.url(name)}/flush`),
+    pushUrl: `${cluster.url(groups.write[0]!)}/loki/api/v1/push`,
+    flushUrls: groups.ingesters.map((name) => `${cluster.url(name)}/flush`),
     queryUrl: (query) => getLogqlUrl(url, query),
+    async restart(name) {
+      await cluster.end(name, "SIGKILL");
+      await cluster.run(name);
+      processes.set(name, cluster.child(name));
+      await cluster.ready(name);
+    },
   };
 }
 

@@ -19,6 +19,7 @@ export const WORKLOADS = [
   "searches",
   "refresh",
   "cluster",
+  "production",
 ] as const;
 export type WorkloadName = (typeof WORKLOADS)[number];
 export type Results = Record<WorkloadName, Column[]>;
@@ -85,6 +86,13 @@ const FIGURES: Record<WorkloadName, readonly Figure[]> = {
   cluster: [
     { title: "one process, recent queries", compare: compareRow("recent: all queries ms") },
     { title: "one process, CPU to ingest", compare: compareRow("history: CPU ms") },
+  ],
+  production: [
+    { title: "CPU to ingest", compare: compareRow("load: CPU s a GB") },
+    { title: "opening the dashboard", compare: compareRow("dashboard opening ms") },
+    { title: "refreshing the dashboard", compare: compareRow("dashboard refresh ms") },
+    { title: "first-time queries, CPU", compare: compareRow("all queries CPU ms") },
+    { title: "peak memory", compare: compareRow("peak MB") },
   ],
 };
 

@@ -1,0 +1,335 @@
+/**
+ * Measures a server, or the reference roles, under the pushes of a Kubernetes cluster (the
+ * "production" workload). It loads the last minutes faster than real time, and then opens a dashboard
+ * while pushes go on. Every line is counted three times: then, after a crash, and after a flush.
+ */
+import { join } from "node:path";
+import { mergeSettings } from "../../../cmd/testing/member-settings.ts";
+import { cpuMs, memoryBytes } from "../../harness/processes.ts";
+import { geometricMean, mean, quantile, sum } from "../../harness/statistics.ts";
+import { MIB, REFERENCE_LIMITS_MIB } from "../../harness/testbed.ts";
+import { post } from "../load.ts";
+import { inspectResponse, sendQuery, type TimedResponse, timeRequest } from "./client.ts";
+import { waitUntil } from "./cluster-deployment.ts";
+import { createRoles } from "./cluster-topologies.ts";
+import { FAMILIES_WITHOUT_PANEL, LAST_HOUR } from "./live-plan.ts";
+import { type FleetSize, NODES, NodeAgents, sampleServices } from "./node-agents.ts";
+import { ALL_STREAMS, drawQueries, moveToWindow, type Query } from "./queries.ts";
+import type { Column, QueryMeasurement, Rows } from "./report.ts";
+import { SlowS3 } from "./slow-s3.ts";
+import { type Server, type Subject, startTopology } from "./subjects.ts";
+import { DRAWS, Workload } from "./workload.ts";
+
+const SAMPLE_LINES = 120_000;
+/** Three times `max_chunk_age`, so that a day has five times the active streams. */
+const POD_SECONDS = 6 * 3600;
+const REFRESHES = 2;
+const REFRESH_INTERVAL_MS = 5000;
+const MEMORY_SAMPLE_MS = 250;
+const PROGRESS_INTERVAL_MS = 15_000;
+/** VictoriaLogs shows a line up to a second after it has acknowledged it. */
+const SETTLE_MS = 2000;
+
+export interface ProductionOptions extends Omit<FleetSize, "podSeconds"> {
+  readonly minutes: number;
+  /** How many times faster than real time the minutes are loaded. */
+  readonly speed: number;
+  /** The memory limit of a single process. */
+  readonly limitMib: number | undefined;
+  /** Whether to run the reference roles under their limits instead. */
+  readonly hasRoles: boolean;
+  readonly only: RegExp;
+}
+
+export function createProductionPlan(options: ProductionOptions) {
+  const workload = new Workload({ seed: options.seed, lines: SAMPLE_LINES, days: 1 });
+  const samples = sampleServices(workload);
+  const queries = drawQueries(workload).filter(({ family }) => options.only.test(family));
+  const families = queries.length / DRAWS;
+  return {
+    ...options,
+    samples,
+    panels: queries.slice(0, families).filter((q) => !FAMILIES_WITHOUT_PANEL.includes(q.family)),
+    adHocQueries: queries.slice(families, 2 * families),
+    /** The IDs that those queries search for, which are replaced with pushed ones. */
+    placeholders: { requestId: workload.requestIds[1]!, traceId: workload.traceIds[1]! },
+  };
+}
+
+type ProductionPlan = ReturnType<typeof createProductionPlan>;
+
+export async function measureProduction(
+  name: string,
+  subject: Subject,
+  plan: ProductionPlan,
+  parentFolder: string,
+): Promise<Column> {
+  const folder = join(parentFolder, name);
+  const bucket = plan.hasRoles ? new SlowS3() : undefined;
+  const getLimitMib = (member: string) =>
+    plan.hasRoles ? REFERENCE_LIMITS_MIB[member.replace(/-\d+$/, "")] : plan.limitMib;
+  // These periods are in real time, and so must pass as fast as the load does.
+  const scale = (seconds: number) => `${Math.round((1000 * seconds) / plan.speed)}ms`;
+  const settings = {
+    ingester: {
+      chunk_idle_period: scale(3600),
+      flush_check_period: scale(30),
+      wal: { checkpoint_duration: scale(300) },
+    },
+    compactor: { compaction_interval: scale(600) },
+  };
+  const nowSeconds = Math.floor(Date.now() / 1000);
+  const roles = bucket && createRoles({ folder, s3Url: bucket.url, nowSeconds });
+  const server = await (roles && subject.program
+    ? startTopology(subject.program, folder, getLimitMib, {
+        ...roles,
+        configure: (member, layout) => mergeSettings(roles.configure(member, layout), settings),
+      })
+    : subject.start({ folder }, settings, plan.limitMib));
+  const run = new ProductionRun(name, server, plan, folder);
+  const sampler = setInterval(() => run.sampleMemory(getLimitMib), MEMORY_SAMPLE_MS);
+  try {
+    await run.measure();
+    if (bucket !== undefined) run.rows["PUTs for each stream"] = bucket.writes / run.streams;
+  } catch (error) {
+    run.problems.push(String(error));
+  } finally {
+    clearInterval(sampler);
+    await Promise.all(Array.from(server.processes.values(), (child) => child.end("SIGKILL")));
+    await bucket?.stop();
+  }
+  return { name, rows: run.rows, answers: [], problems: run.problems };
+}
+
+class ProductionRun {
+  readonly rows: Rows = {};
+  readonly problems: string[] = [];
+  readonly #name: string;
+  readonly #server: Server;
+  readonly #plan: ProductionPlan;
+  readonly #folder: string;
+  readonly #startSeconds: number;
+  readonly #agents: NodeAgents;
+
+  constructor(name: string, server: Server, plan: ProductionPlan, folder: string) {
+    this.#name = name;
+    this.#server = server;
+    this.#plan = plan;
+    this.#folder = folder;
+    // The load ends at the present, if the server keeps up.
+    const seconds = 60 * plan.minutes;
+    this.#startSeconds = Math.floor(Date.now() / 1000 + seconds / plan.speed - seconds);
+    const size = { ...plan, podSeconds: POD_SECONDS };
+    this.#agents = new NodeAgents(plan.samples, size, this.#startSeconds);
+  }
+
+  get streams(): number {
+    return this.#agents.streams;
+  }
+
+  async measure(): Promise<void> {
+    await this.#load();
+    await this.#runDashboard();
+    await Bun.sleep(SETTLE_MS);
+    await this.#sendAdHocQueries();
+    await this.#countLines("ledger ms");
+    const { restart, processes, language } = this.#server;
+    if (language !== "LogQL" || restart === undefined) return;
+    this.#report("killing and restarting");
+    const restarted = await this.#time(() => restart(processes.has("all") ? "all" : "ingester-0"));
+    this.rows["restart after a kill, s"] = restarted.ms / 1000;
+    await this.#countLines("ledger after the kill, ms");
+    this.#report("flushing");
+    this.rows["flush, s"] = (await this.#time(() => this.#flush())).ms / 1000;
+    await this.#countLines("ledger after the flush, ms");
+  }
+
+  /** The kernel kills a container by its anonymous memory, since it can drop mapped files. */
+  sampleMemory(getLimitMib: (member: string) => number | undefined): void {
+    for (const [member, child] of this.#server.processes) {
+      if (!child.isRunning) continue;
+      const usedMib = readAnonymousMib(child.pid);
+      const title = this.#getTitle(member, "peak MB");
+      this.rows[title] = Math.max(this.rows[title] ?? 0, usedMib);
+      if (usedMib <= (getLimitMib(member) ?? Infinity)) continue;
+      this.problems.push(`${member} passed its memory limit, and was killed`);
+      child.kill("SIGKILL");
+    }
+  }
+
+  async #load(): Promise<void> {
+    const { minutes, speed } = this.#plan;
+    const agents = this.#agents;
+    const progress = setInterval(() => {
+      this.#report(`${Math.floor(agents.elapsedSeconds / 60)} of ${minutes} minutes loaded`);
+      void this.#sampleDisk();
+    }, PROGRESS_INTERVAL_MS);
+    try {
+      const load = await this.#time(() =>
+        this.#push(speed, () => agents.elapsedSeconds < 60 * minutes),
+      );
+      this.rows["loaded GB"] = agents.bytes / 1e9;
+      this.rows.streams = agents.streams;
+      this.rows["load: time divided by the planned"] = (load.ms * speed) / (60_000 * minutes);
+      this.rows["load: CPU s a GB"] = (1e6 * sum([...load.cpuMs.values()])) / agents.bytes;
+      for (const [member, ms] of load.cpuMs.size > 1 ? load.cpuMs : [])
+        this.rows[this.#getTitle(member, "CPU s a GB")] = (1e6 * ms) / agents.bytes;
+    } finally {
+      clearInterval(progress);
+    }
+    await this.#sampleDisk();
+  }
+
+  async #sampleDisk(): Promise<void> {
+    if (this.#server.language !== "LogQL") return;
+    const wal = join(this.#folder, this.#plan.hasRoles ? "ingester-0" : "", "wal");
+    const usage = await Bun.$`du -sm ${wal}`.nothrow().quiet().text();
+    const title = "peak MB of the WAL directory";
+    this.rows[title] = Math.max(this.rows[title] ?? 0, Number.parseInt(usage, 10) || 0);
+  }
+
+  /** An agent has one batch in flight, so a slow server holds the fleet up. Returns the latencies. */
+  async #push(speed: number, goesOn: () => boolean): Promise<number[]> {
+    const latencies: number[] = [];
+    const inFlight: Promise<void>[] = [];
+    const send = async (bodies: readonly Uint8Array<ArrayBuffer>[]) => {
+      const startMs = performance.now();
+      for (const body of bodies) await post(this.#server.pushUrl, body);
+      if (bodies.length > 0) latencies.push(performance.now() - startMs);
+    };
+    for (let dueMs = performance.now(); goesOn(); dueMs += 1000 / NODES / speed) {
+      if (dueMs > performance.now()) await Bun.sleep(dueMs - performance.now());
+      const { node, bodies } = this.#agents.nextBatch();
+      await inFlight[node];
+      inFlight[node] = send(bodies);
+      // The node's next batch, or the end of the loop, throws its error.
+      inFlight[node].catch(() => {});
+    }
+    await Promise.all(inFlight);
+    return latencies;
+  }
+
+  async #runDashboard(): Promise<void> {
+    this.#report("opening the dashboard");
+    const roundsMs: number[] = [];
+    const pushing = this.#push(1, () => roundsMs.length <= REFRESHES);
+    pushing.catch(() => {});
+    while (roundsMs.length <= REFRESHES) {
+      if (roundsMs.length > 0) await Bun.sleep(Math.max(0, REFRESH_INTERVAL_MS - roundsMs.at(-1)!));
+      const open = () => Promise.allSettled(this.#plan.panels.map((panel) => this.#send(panel)));
+      const { ms, value } = await this.#time(open);
+      for (const result of value)
+        if (result.status === "rejected") this.problems.push(String(result.reason));
+      roundsMs.push(ms);
+    }
+    this.rows["dashboard opening ms"] = roundsMs[0]!;
+    this.rows["dashboard refresh ms"] = mean(roundsMs.slice(1));
+    this.rows["push p99 ms"] = quantile(await pushing, 0.99);
+  }
+
+  async #sendAdHocQueries(): Promise<void> {
+    this.#report("sending each kind of query");
+    const { placeholders, adHocQueries } = this.#plan;
+    const insertIds = (text: string) =>
+      text
+        .replace(placeholders.requestId, this.#agents.requestId)
+        .replace(placeholders.traceId, this.#agents.traceId);
+    const costsMs: number[] = [];
+    for (const query of adHocQueries) {
+      const withIds = { ...query, logql: insertIds(query.logql), logsql: insertIds(query.logsql) };
+      const { cpuMs } = await this.#time(() => this.#send(withIds));
+      costsMs.push(sum([...cpuMs.values()]));
+      this.rows[`${query.family} CPU ms`] = costsMs.at(-1)!;
+    }
+    this.rows["all queries CPU ms"] = geometricMean(costsMs);
+  }
+
+  /** Sends a query on the last hour. */
+  async #send(query: Query): Promise<QueryMeasurement> {
+    const endSeconds = this.#startSeconds + this.#agents.elapsedSeconds + 1;
+    return this.#inspect(await sendQuery(this.#server, moveToWindow(query, LAST_HOUR, endSeconds)));
+  }
+
+  #inspect(response: TimedResponse): QueryMeasurement {
+    const measurement = inspectResponse(this.#server, response, { isComparable: false });
+    if (measurement.error) this.problems.push(`${response.query.family}: ${measurement.error}`);
+    return measurement;
+  }
+
+  /** Compares the lines of each service with those that were acknowledged. */
+  async #countLines(title: string): Promise<void> {
+    const start = this.#startSeconds - 1;
+    const end = this.#startSeconds + this.#agents.elapsedSeconds + 2;
+    const response = await sendQuery(this.#server, {
+      family: title,
+      logql: `sum by (service_name) (count_over_time(${ALL_STREAMS}[${end - start}s]))`,
+      logsql: `${ALL_STREAMS} | stats by (service_name) count() lines`,
+      start,
+      end,
+      stepSeconds: end - start,
+      instant: true,
+    });
+    if (this.#inspect(response).error) return;
+    this.rows[title] = response.ms;
+    const counted = parseCounts(new TextDecoder().decode(response.body), this.#server);
+    for (const [service, lines] of this.#agents.linesByService)
+      if (counted.get(service) !== lines)
+        this.problems.push(`${title}: ${counted.get(service)} of ${lines} lines of ${service}`);
+  }
+
+  async #flush(): Promise<void> {
+    const flushOne = async (url: string) => {
+      await timeRequest(url, "POST");
+      await waitUntil(`${url} is done`, async () => {
+        const metrics = await (await fetch(new URL("/metrics", url))).text();
+        return !/^loki_ingester_flush_queue_length [1-9]/m.test(metrics);
+      });
+    };
+    await Promise.all(this.#server.flushUrls.map(flushOne));
+  }
+
+  async #time<T>(work: () => Promise<T>) {
+    const { processes } = this.#server;
+    const readAll = () => Array.from(processes.values(), ({ pid }) => cpuMs(pid));
+    const before = readAll();
+    const startMs = performance.now();
+    const value = await work();
+    const ms = performance.now() - startMs;
+    const after = readAll();
+    const used = Array.from(
+      processes.keys(),
+      (name, at) => [name, after[at]! - before[at]!] as const,
+    );
+    return { value, ms, cpuMs: new Map(used) };
+  }
+
+  #getTitle(member: string, title: string): string {
+    return member === "all" ? title : `${member}: ${title}`;
+  }
+
+  #report(text: string): void {
+    console.error(`${this.#name}: ${text}`);
+  }
+}
+
+/** Returns 0 for a process that has just exited. */
+function readAnonymousMib(pid: number): number {
+  try {
+    return memoryBytes(pid, "RssAnon") / MIB;
+  } catch {
+    return 0;
+  }
+}
+
+function parseCounts(body: string, { language }: Server): Map<string, number> {
+  if (language === "LogsQL") {
+    const rows = body.trim().split("\n");
+    return new Map(
+      rows.map((row) => JSON.parse(row)).map((r) => [r.service_name, Number(r.lines)]),
+    );
+  }
+  const { result } = JSON.parse(body).data as {
+    result: { metric: { service_name: string }; value: [number, string] }[];
+  };
+  return new Map(result.map(({ metric, value }) => [metric.service_name, Number(value[1])]));
+}
