@@ -131,22 +131,31 @@ class ClientPairs {
   }
 }
 
-/** Adds one pair to each row of a block without metadata. It assumes few distinct values. */
+/** Adds one pair to each row of a block that lacks its name. It assumes few distinct values. */
 export function* addOnePairPerRow(
   block: Block,
   name: string,
   derive: (row: number) => string,
 ): Steps<Block> {
-  if (block.rows === 0) return block;
-  const symbols = [name];
-  const pairStarts = new Uint32Array(block.rows + 1);
-  const pairs = new Uint32Array(2 * block.rows);
-  for (let row = 0; row < block.rows; row++) {
+  const { rows, metadata } = block;
+  if (rows === 0) return block;
+  const symbols = metadata === undefined ? [name] : metadata.symbols.concat(name);
+  const nameSymbol = symbols.length - 1;
+  const clientPairs = metadata ? metadata.pairStarts[rows]! - metadata.pairStarts[0]! : 0;
+  const pairStarts = new Uint32Array(rows + 1);
+  const pairs = new Uint32Array(2 * (rows + clientPairs));
+  let position = 0;
+  for (let row = 0; row < rows; row++) {
+    if (metadata !== undefined) {
+      const end = 2 * metadata.pairStarts[row + 1]!;
+      for (let at = 2 * metadata.pairStarts[row]!; at < end; at++)
+        pairs[position++] = metadata.pairs[at]!;
+    }
     const value = derive(row);
-    const index = symbols.indexOf(value);
-    // Only the value is written. The name is symbol 0, which the array already holds.
-    pairs[2 * row + 1] = index >= 0 ? index : symbols.push(value) - 1;
-    pairStarts[row + 1] = row + 1;
+    const index = symbols.indexOf(value, nameSymbol);
+    pairs[position++] = nameSymbol;
+    pairs[position++] = index >= 0 ? index : symbols.push(value) - 1;
+    pairStarts[row + 1] = position >> 1;
     if (endsStep(row)) yield;
   }
   return withMetadata(block, { symbols, pairStarts, pairs });

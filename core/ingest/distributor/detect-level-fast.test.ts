@@ -2,10 +2,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
+import type { Block } from "../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { LEVEL_NAMES } from "../../model/levels.ts";
 import { Random } from "../../sim/random.ts";
-import { detectLevel, detectLevelFast } from "./detect-level.ts";
+import { detectLevel } from "./detect-level.ts";
+import { detectLevelFast, PushLevelScanner } from "./line-level.ts";
 
 /** Surrounds the line with bytes that must be ignored. */
 function detect(line: string): string | undefined {
@@ -48,4 +50,42 @@ test("detectLevelFast() agrees with detectLevel() or returns undefined", () => {
     }
   }
   assert.ok(detected > 10_000, `${detected}`);
+});
+
+test("the kernel gives the results of detectLevelFast() for the streams of a push", () => {
+  const random = new Random(20270102);
+  const names = [...LEVEL_NAMES.keys()].flatMap((name) => [name, name.toUpperCase()]);
+  const noise = [...' \t\u00a0"=:,![(_-x7é\\u', "\\u0069", "Inf", "errors", "a long filler text"];
+  const drawLine = () =>
+    Array.from({ length: random.int(0, 9) }, () =>
+      random.pick(random.pick([names, noise, noise, noise])),
+    ).join("");
+  const seen = new Set<string | undefined>();
+  for (let round = 0; round < 40; round++) {
+    // Nothing separates the lines, so each has a neighbour that could complete one of its words.
+    const lines = Array.from({ length: random.int(1, 2500) }, () => utf8(drawLine()));
+    const text = new Uint8Array(lines.flatMap((line) => [...line]));
+    const bounds = [0];
+    for (const { length } of lines) bounds.push(bounds.at(-1)! + length);
+    const blocks: Block[] = [];
+    for (let first = 0; first < lines.length; ) {
+      const rows = Math.min(lines.length - first, random.pick([0, 1, 2, 40]));
+      const starts = Uint32Array.from(bounds.slice(first, first + rows));
+      const ends = Uint32Array.from(bounds.slice(first + 1, first + rows + 1));
+      blocks.push({ rows, times: new BigInt64Array(rows), text, starts, ends });
+      first += rows;
+    }
+    // OTLP streams are not in the order of their text.
+    if (round % 4 === 0) blocks.reverse();
+    const scanner = new PushLevelScanner(blocks);
+    blocks.forEach(({ rows, starts, ends }, index) => {
+      for (let row = 0; row < rows; row++) {
+        if (random.chance(0.1)) continue;
+        const expected = detectLevelFast(text, starts[row]!, ends[row]!);
+        assert.equal(scanner.get(index, row), expected, `round ${round}, byte ${starts[row]}`);
+        seen.add(expected);
+      }
+    });
+  }
+  assert.equal(seen.size, new Set(LEVEL_NAMES.values()).size + 2);
 });

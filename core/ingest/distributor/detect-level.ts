@@ -7,18 +7,18 @@
  */
 
 import { createJsonLevelReader } from "../../analysis/logfile/json-level.ts";
-import { utf8 } from "../../lib/bytes/text.ts";
 import type { Steps } from "../../lib/concurrency/steps.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
 import { fieldLevel, type LevelFieldSettings } from "../../lib/log-format/field-level.ts";
 import { decodeLinePrefix, firstNonEmpty, lineEnd } from "../../lib/log-format/line-fields.ts";
 import { lineLevel } from "../../lib/log-format/line-level.ts";
-import type { Block } from "../../model/block.ts";
+import type { Block, MetadataColumn } from "../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { Labels } from "../../model/labels.ts";
 import { DETECTED_LEVEL, LEVEL_FIELDS, LEVEL_NAMES, LEVEL_WORDS } from "../../model/levels.ts";
-import type { LabelMemo } from "../../model/push.ts";
+import type { LabelMemo, PushStream } from "../../model/push.ts";
 import { addMetadata, addOnePairPerRow } from "./add-metadata.ts";
+import { PushLevelScanner } from "./line-level.ts";
 
 /** The metadata name of OpenTelemetry's numeric severity. */
 const SEVERITY_NUMBER = "severity_number";
@@ -36,32 +36,52 @@ interface LevelSettings extends LevelFieldSettings {
   readonly discoverLogFormats?: boolean;
 }
 
-/** Returns the block with `detected_level` metadata added to every row. */
-export function withLevels(
-  block: Block,
-  labels: Labels,
+/** Returns the rows of each stream with `detected_level` metadata added to every row. */
+export function* withLevels(
+  streams: readonly Pick<PushStream, "rows" | "labels" | "memo">[],
   settings: LevelSettings,
-  memo?: LabelMemo,
-): Steps<Block> {
+): Steps<Block[]> {
   const fields = settings.logLevelFields;
-  const detectInLine = settings.discoverLogFormats
-    ? createFormatDetector(block, settings)
-    : (row: number) => detectRowLevel(block, row, settings);
-  const streamLevel = findStreamLevel(labels, fields, memo);
-  // Fast path: most senders give no metadata.
-  if (block.metadata === undefined) {
-    const level = streamLevel === undefined ? undefined : normalizeLevel(streamLevel);
-    return addOnePairPerRow(block, DETECTED_LEVEL, (row) => level ?? detectInLine(row));
+  const scanner = new PushLevelScanner(streams.map(({ rows }) => rows));
+  const blocks: Block[] = [];
+  for (const { rows: block, labels, memo } of streams) {
+    const index = blocks.length;
+    const detectInLine = settings.discoverLogFormats
+      ? createFormatDetector(block, settings)
+      : (row: number) =>
+          scanner.get(index, row) ?? detectLevel(decodeLinePrefix(block, row), settings);
+    const streamLevel = findStreamLevel(labels, fields, memo);
+    // Fast path: most senders give no metadata, or only trace IDs.
+    if (!mayHaveLevel(block.metadata, fields)) {
+      const level = streamLevel === undefined ? undefined : normalizeLevel(streamLevel);
+      const derive = level === undefined ? detectInLine : () => level;
+      blocks.push(yield* addOnePairPerRow(block, DETECTED_LEVEL, derive));
+    } else {
+      const added = addMetadata(block, (row, lookup) => {
+        const level =
+          lookup(DETECTED_LEVEL) ??
+          streamLevel ??
+          firstNonEmpty(fields, (name) => lookup(name) ?? "") ??
+          severityToLevel(lookup(SEVERITY_NUMBER)) ??
+          detectInLine(row);
+        return [[DETECTED_LEVEL, normalizeLevel(level)]];
+      });
+      blocks.push(yield* added);
+    }
+    yield;
   }
-  return addMetadata(block, (row, lookup) => {
-    const level =
-      lookup(DETECTED_LEVEL) ??
-      streamLevel ??
-      firstNonEmpty(fields, (name) => lookup(name) ?? "") ??
-      severityToLevel(lookup(SEVERITY_NUMBER)) ??
-      detectInLine(row);
-    return [[DETECTED_LEVEL, normalizeLevel(level)]];
-  });
+  return blocks;
+}
+
+function mayHaveLevel(metadata: MetadataColumn | undefined, fields: readonly string[]): boolean {
+  if (metadata === undefined) return false;
+  const { symbols, pairs } = metadata;
+  for (let position = 0; position < pairs.length; position += 2) {
+    const name = symbols[pairs[position]!];
+    if (name === undefined || name === DETECTED_LEVEL || name === SEVERITY_NUMBER) return true;
+    if (fields.includes(name)) return true;
+  }
+  return false;
 }
 
 function findStreamLevel(labels: Labels, fields: readonly string[], memo?: LabelMemo) {
@@ -92,11 +112,6 @@ function hasDefaultFields({ logLevelFields, logLevelFromJsonMaxDepth }: LevelFie
   );
 }
 
-function detectRowLevel(block: Block, row: number, names: LevelFieldSettings): string {
-  const fastLevel = detectLevelFast(block.text, block.starts[row]!, lineEnd(block, row));
-  return fastLevel ?? detectLevel(decodeLinePrefix(block, row), names);
-}
-
 /**
  * Maps an OpenTelemetry severity number to a level: 1 to 4 is trace, 5 to 8 is debug, and so on.
  */
@@ -116,96 +131,4 @@ export function detectLevel(line: string, names: LevelFieldSettings): string {
   const word = LEVEL_KEYWORD.exec(line)?.[1];
   const keywordLevel = word === undefined ? "unknown" : normalizeLevel(word);
   return fieldLevel(line, names, keywordLevel);
-}
-
-// The fast path of level detection: one pass over a line's bytes, without decoding or parsing. Most
-// lines name one level or none. Any result equals that of `detectLevel`.
-
-/** Bit flags that classify bytes. */
-const LEFT_DELIMITER = 1;
-const RIGHT_DELIMITER = 2;
-const BEFORE_VALUE = 4;
-const NAME_START = 8;
-const WORD_CHAR = 16;
-const BYTE_FLAGS = new Uint8Array(256);
-function setByteFlags(flags: number, bytes: string): void {
-  for (const byte of utf8(bytes)) BYTE_FLAGS[byte]! |= flags;
-}
-setByteFlags(LEFT_DELIMITER, ' \t\n\v\f\r[({"=');
-setByteFlags(RIGHT_DELIMITER, ' \t\n[](){}:,!"=');
-setByteFlags(BEFORE_VALUE, '"=');
-for (let byte = 0; byte < 128; byte++)
-  if (/\w/.test(String.fromCharCode(byte))) BYTE_FLAGS[byte]! |= WORD_CHAR;
-for (const [first] of LEVEL_NAMES.keys()) setByteFlags(NAME_START, first! + first!.toUpperCase());
-// A non-ASCII byte may belong to Unicode whitespace.
-BYTE_FLAGS.fill(LEFT_DELIMITER, 128);
-
-const BACKSLASH = 0x5c;
-const LETTER_U = 0x75;
-const LOWERCASE_BIT = 0x20;
-const LEVEL_SPELLINGS = Array.from(LEVEL_NAMES, ([name, level]) => ({
-  bytes: utf8(name),
-  level,
-  // Whether the name also counts as a keyword in free text, and not only as a field's value.
-  isWord: LEVEL_WORDS.has(name),
-}));
-type LevelSpelling = (typeof LEVEL_SPELLINGS)[number];
-
-/** The level names, indexed by the low five bits of each of their first two letters. */
-const NAMES_BY_PREFIX: (LevelSpelling[] | undefined)[] = new Array(1024).fill(undefined);
-for (const name of LEVEL_SPELLINGS) (NAMES_BY_PREFIX[prefixKey(name.bytes, 0)] ??= []).push(name);
-
-/**
- * Returns the level of the line `text[start, end)`, or undefined if the line must be parsed. The
- * scan tracks the first level keyword (`keywordLevel`), and any level name that follows `=` or `"`
- * and so might be a field's value (`valueLevel`). Parsing is needed if they disagree.
- */
-export function detectLevelFast(text: Uint8Array, start: number, end: number): string | undefined {
-  let keywordLevel: string | undefined;
-  let valueLevel: string | undefined;
-  let previousFlags = LEFT_DELIMITER;
-  for (let at = start; at + 1 < end; at++) {
-    const byte = text[at]!;
-    const flags = BYTE_FLAGS[byte]!;
-    // A Unicode escape could spell a level name, so the line must be parsed.
-    if (byte === BACKSLASH && text[at + 1] === LETTER_U) return undefined;
-    // Multiplying tests both flags with one branch. With `&&` there would be two, which the CPU
-    // predicts poorly.
-    const mayBegin = (previousFlags & LEFT_DELIMITER) * (flags & NAME_START) !== 0;
-    const name = mayBegin ? matchLevelName(text, at, end) : undefined;
-    if (name !== undefined) {
-      // Only decoding can tell whether the preceding non-ASCII character is whitespace.
-      if (at > start && text[at - 1]! >= 128) return undefined;
-      const after = at + name.bytes.length;
-      if (name.isWord && (after === end || BYTE_FLAGS[text[after]!]! & RIGHT_DELIMITER))
-        keywordLevel ??= name.level;
-      if (previousFlags & BEFORE_VALUE) {
-        valueLevel ??= name.level;
-        if (valueLevel !== name.level) return undefined;
-      }
-    }
-    previousFlags = flags;
-  }
-  keywordLevel ??= "unknown";
-  return valueLevel === undefined || valueLevel === keywordLevel ? keywordLevel : undefined;
-}
-
-function prefixKey(text: Uint8Array, at: number): number {
-  return ((text[at]! & 31) << 5) | (text[at + 1]! & 31);
-}
-
-/** Returns the level name that matches the whole word at `at`, ignoring case. */
-function matchLevelName(text: Uint8Array, at: number, end: number): LevelSpelling | undefined {
-  const names = NAMES_BY_PREFIX[prefixKey(text, at)];
-  if (names === undefined) return undefined;
-  for (const name of names) {
-    const { bytes } = name;
-    const after = at + bytes.length;
-    if (after > end || (after < end && BYTE_FLAGS[text[after]!]! & WORD_CHAR)) continue;
-    let matched = 0;
-    while (matched < bytes.length && (text[at + matched]! | LOWERCASE_BIT) === bytes[matched])
-      matched++;
-    if (matched === bytes.length) return name;
-  }
-  return undefined;
 }

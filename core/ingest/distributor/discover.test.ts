@@ -70,7 +70,7 @@ test("withLevels() prefers an existing detected_level, then labels, then other m
     want: object,
   ) => {
     const stream = pushStream(labels, [[1n, "error", metadata]]);
-    const rows = runStepsSync(withLevels(stream.rows, stream.labels, LEVEL_SETTINGS));
+    const rows = runStepsSync(withLevels([stream], LEVEL_SETTINGS))[0]!;
     assert.deepEqual(toRowTuples({ ...stream, rows }), [[1n, "error", want]]);
   };
   check({ a: "b" }, {}, { detected_level: "error" });
@@ -110,10 +110,10 @@ test("withServiceName() leaves derived streams alone", () => {
   }
 });
 
-function detectStoredLevel(line: string, settings: Parameters<typeof withLevels>[2]) {
+function detectStoredLevel(line: string, settings: Parameters<typeof withLevels>[1]) {
   const { rows, labels } = pushStream({ a: "b" }, [[1n, line]]);
   // Symbol 0 is the name `detected_level`, and symbol 1 is its value.
-  return runStepsSync(withLevels(rows, labels, settings)).metadata?.symbols[1];
+  return runStepsSync(withLevels([{ rows, labels }], settings))[0]!.metadata?.symbols[1];
 }
 
 test("discover_log_formats finds the errors that Loki's detection misses", () => {

@@ -334,14 +334,21 @@ function* addDiscoveredMetadata(
   const { discoverFields, discoverLogLevels, allowStructuredMetadata } = limits;
   const discoversAny = discoverLogLevels || discoverFields.length > 0;
   if (!allowStructuredMetadata || !discoversAny) return streams;
-  const result: PushStream[] = [];
-  for (const stream of streams) {
-    let { rows } = stream;
-    if (discoverFields.length > 0)
-      rows = yield* addDiscoveredFields(rows, stream.labels, discoverFields);
-    if (discoverLogLevels) rows = yield* withLevels(rows, stream.labels, limits, stream.memo);
-    result.push({ labels: stream.labels, labelText: stream.labelText, rows });
-    yield;
+  let result = streams;
+  if (discoverFields.length > 0) {
+    const withFields: PushStream[] = [];
+    for (const stream of streams) {
+      const rows = yield* addDiscoveredFields(stream.rows, stream.labels, discoverFields);
+      withFields.push({ ...stream, rows });
+      yield;
+    }
+    result = withFields;
   }
-  return result;
+  if (!discoverLogLevels) return result;
+  const blocks = yield* withLevels(result, limits);
+  return result.map(({ labels, labelText }, index) => ({
+    labels,
+    labelText,
+    rows: blocks[index]!,
+  }));
 }

@@ -20,7 +20,9 @@ export type RowKernel =
   | "jsonTime"
   | "leadingTime"
   /** Takes level names from `encodeWordTable`. Produces the code of the line's level, and 0. */
-  | "jsonLevel";
+  | "jsonLevel"
+  /** Takes the tables that levels.as describes. Produces the code of the line's level, and 0. */
+  | "keywordLevel";
 
 /**
  * Both results of a line have this value if the kernel could not handle it. Checking the second
