@@ -5,7 +5,7 @@ import { ThreadPool } from "../../adapters/runtime/bun/thread-pool.ts";
 import { sharedLabelCache } from "../../core/ingest/codec/label-cache.ts";
 import type { MemoryCache } from "../../core/lib/cache/cache.ts";
 import type { MemoryBudget } from "../../core/lib/concurrency/memory-budget.ts";
-import { resetStreamNumbers } from "../../core/lib/labels/stream-numbers.ts";
+import { resetStreamNumbers, trimStreamNumbers } from "../../core/lib/labels/stream-numbers.ts";
 import { anonymousMemory, memoryLimit } from "../platform/memory.ts";
 
 /** The live memory of an idle worker thread. */
@@ -26,6 +26,7 @@ export function watchMemory(budget: MemoryBudget, signal: AbortSignal): void {
   const headroomBytes = Math.max(MIN_HEADROOM_BYTES, Math.floor(HEADROOM_FRACTION * limitBytes));
   const untracked = budget.holder("untracked").createReservation();
   const threads = budget.holder("threads").createReservation();
+  const streamTable = budget.holder("label_cache").createReservation();
   // Reservations are estimates. If the budget has more room than the process, this holder takes the
   // difference, so that caches shrink and new work waits.
   const measureUntracked = () => {
@@ -49,9 +50,7 @@ export function watchMemory(budget: MemoryBudget, signal: AbortSignal): void {
     // Between collections the figure may only fall, because growth may be garbage.
     if (untracked.usedBytes > 0)
       untracked.resize(Math.min(untracked.usedBytes, measureUntracked()));
-    // The table of streams keeps the labels of earlier queries, and is not reserved.
-    if (untracked.usedBytes > budget.capacityBytes / 4 && budget.holder("queries").usedBytes === 0)
-      resetStreamNumbers();
+    streamTable.resize(trimStreamNumbers(streamTable.holder.maxBytes));
     budget.reclaim();
   });
   sharedLabelCache.reserveFrom(budget.holder("label_cache"));

@@ -82,6 +82,8 @@ export interface StreamId {
    * unassigned.
    */
   cachedNumber?: number;
+  /** Set if the stream outlives queries, and its labels already count against the memory budget. */
+  readonly ownsLabels?: boolean;
 }
 
 /** A single log entry, used where there are few: tail, ingest, tests, replay. */

@@ -87,6 +87,10 @@ export class Stream implements StreamId {
     this.fingerprint = id.fingerprint;
   }
 
+  get ownsLabels(): boolean {
+    return true;
+  }
+
   /** Copies a row as the last entry, since the push's buffer is released after the response. */
   rememberLastEntry({ times, text, starts, ends, metadata }: Block, row: number): void {
     this.lastTime = times[row]!;

@@ -6,6 +6,7 @@
  */
 import type { StreamId } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
+import { fingerprint as computeFingerprint } from "./fingerprint.ts";
 import { labelsEqual } from "./labels.ts";
 
 /**
@@ -18,6 +19,9 @@ export const MAX_INTERNED_STREAMS = 2 ** 18;
  * "mapped" fingerprint up to this value instead, which may differ between sources.
  */
 const MAX_MAPPED_FINGERPRINT = 2 ** 20;
+/** The memory of an entry, and of labels that only the table may keep alive. */
+const ENTRY_BYTES = 64;
+const RETAINED_LABELS_BYTES = 700;
 const TWO_POW_32 = 2 ** 32;
 const MIN_SLOTS = 2 ** 10;
 
@@ -34,6 +38,9 @@ export class StreamInterner {
    * the hash.
    */
   #slots = new Uint32Array(2 * MIN_SLOTS);
+
+  /** The estimated memory that a reset frees. */
+  bytes = 0;
 
   /** Changes with each reset. */
   get generation(): number {
@@ -55,6 +62,7 @@ export class StreamInterner {
   /** Empties the table, which invalidates all numbers. */
   reset(): void {
     this.#base += this.count;
+    this.bytes = 0;
     this.#labels = [];
     this.#fingerprints = [];
     this.#slots = new Uint32Array(2 * MIN_SLOTS);
@@ -74,7 +82,7 @@ export class StreamInterner {
     return this.#labels[number]!;
   }
 
-  #findOrAdd({ labels, fingerprint }: StreamId): number {
+  #findOrAdd({ labels, fingerprint, ownsLabels }: StreamId): number {
     const hash = hashFingerprint(fingerprint);
     const mask = this.#slots.length - 1;
     let slot = (2 * hash) & mask;
@@ -83,6 +91,7 @@ export class StreamInterner {
       if (this.#slots[slot + 1] !== hash || this.#fingerprints[number] !== fingerprint) continue;
       if (labelsEqual(this.#labels[number]!, labels)) return number;
     }
+    this.bytes += ENTRY_BYTES + (ownsLabels ? 0 : RETAINED_LABELS_BYTES);
     this.#fingerprints.push(fingerprint);
     const count = this.#labels.push(labels);
     this.#slots[slot] = count;
@@ -112,6 +121,11 @@ export class StreamInterner {
  */
 export function hasMappedFingerprint({ fingerprint }: StreamId): boolean {
   return Number(fingerprint) <= MAX_MAPPED_FINGERPRINT;
+}
+
+/** Returns the hash on which all sources agree, even if they have mapped its fingerprint. */
+export function hashLabels(stream: StreamId): bigint {
+  return hasMappedFingerprint(stream) ? computeFingerprint(stream.labels) : stream.fingerprint;
 }
 
 /** Returns the high 32 bits of a fingerprint, or all of a small one. */

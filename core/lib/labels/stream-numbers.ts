@@ -31,6 +31,15 @@ export function resetStreamNumbers(): void {
   valueCaches.clear();
 }
 
+/**
+ * Empties the table if it is larger than `maxBytes`, and returns its size. A running query may need
+ * more, but has reserved those labels itself.
+ */
+export function trimStreamNumbers(maxBytes: number): number {
+  if (INTERNER.bytes > maxBytes) resetStreamNumbers();
+  return INTERNER.bytes;
+}
+
 /** Returns the table's copy of a stream's labels, so that sources and queries can share it. */
 export function getSharedLabels(stream: StreamId): Labels {
   INTERNER.prepare(1);
