@@ -69,6 +69,17 @@ export class MemoryExhausted extends Unavailable {
   }
 }
 
+/** A scan has selected more streams than it allows itself at once, and must read them in passes. */
+export class TooManyStreams extends Error {
+  override readonly name = "TooManyStreams";
+  readonly streams: number;
+
+  constructor(streams: number) {
+    super(`${streams} streams are too many for one pass`);
+    this.streams = streams;
+  }
+}
+
 /** An ingester failed its part of an aggregation. The query can be retried without pushdown. */
 export class ReaderLost extends Unavailable {}
 

@@ -37,6 +37,8 @@ export const FAST_PATHS = {
   dayWindows: new FastPath({ windowMs: 86_400_000 }),
   /** Over many unflushed chunks, it begins with a window that has this size for each wanted line. */
   timeWindows: new FastPath({ minChunks: 256, bytesPerLine: 512 }),
+  /** Streams whose list would take more of the memory for queries are read in several passes. */
+  streamPasses: new FastPath({ memoryFraction: 1 / 4, minStreams: 4096 }),
   /** Recent lines are indexed on another thread, once this many were due at a time. */
   indexThread: new FastPath({ startRows: 16_384 }),
   /** Only the blocks that have selected rows are fetched from a large chunk. */

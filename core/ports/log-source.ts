@@ -40,7 +40,8 @@ export interface Select {
   readonly wholeKb?: boolean;
   /**
    * For volumes: the caller sums them by these labels, so a source may return such sums in place of
-   * streams. A wrapper that looks at the streams must remove it.
+   * streams. If the list is empty, it may return the streams without labels, each with their hash as
+   * its fingerprint. A wrapper that looks at the streams must remove it.
    */
   readonly sumsBy?: readonly string[] | undefined;
   /** Only chunks in uploaded index files; ingesters count the rest. */
@@ -52,11 +53,21 @@ export interface Select {
   readonly wants?: (stream: StreamId) => boolean;
   /** The stream filter as shard names, such as `3_of_16`, for sending to another process. */
   readonly shards?: readonly string[];
+  /** For `streams`: a source may omit those of other passes. */
+  readonly pass?: StreamPass | undefined;
   /**
    * The returned blocks may use pooled buffers, and are valid only until this lease ends. Without a
    * lease, they stay valid.
    */
   readonly lease?: ReadLease;
+}
+
+/** One of `count` disjoint parts of the streams; see core/lib/labels/stream-pass.ts. */
+export interface StreamPass {
+  readonly index: number;
+  readonly count: number;
+  /** With more streams in the pass, a source may throw TooManyStreams. 0 is no limit. */
+  readonly maxStreams: number;
 }
 
 /**
@@ -400,8 +411,6 @@ export interface BlockHandle {
 
 export interface StreamVolume {
   readonly stream: StreamId;
-  /** Set on the total of several streams; see `Select.sumsBy`. */
-  readonly streamCount?: number;
   readonly chunks: number;
   /** A fractional estimate if chunks are partly out of range. */
   readonly entries: number;

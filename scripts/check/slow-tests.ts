@@ -165,6 +165,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "core/query/engine/recorded.test.ts",
   "core/query/engine/reference.test.ts",
   "core/query/engine/regex-shortcuts.test.ts",
+  "core/query/engine/runtime/stream-passes.test.ts",
   "core/query/engine/scan/replicas.test.ts",
   "core/query/engine/metadata-names.test.ts",
   "core/query/engine/yielding.test.ts",

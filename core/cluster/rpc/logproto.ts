@@ -169,6 +169,8 @@ export const INDEX_STATS_REQUEST = message({
   from: [1, int],
   through: [2, int],
   matchers: [3, string],
+  /** A lokits extension that requests `sizes`. */
+  wantsSizes: [1000, bool],
 });
 
 export const INDEX_STATS_RESPONSE = message({
@@ -176,6 +178,8 @@ export const INDEX_STATS_RESPONSE = message({
   chunks: [2, int],
   bytes: [3, int],
   entries: [4, int],
+  /** The size of each stream, as core/query/remote/volume-sums.ts describes. */
+  sizes: [1000, message({ table: [1, bytes] })],
 });
 
 export const CACHING_OPTIONS = message({ disabled: [1, bool] });
@@ -207,6 +211,8 @@ export const LABEL_TO_VALUES_RESPONSE = message({
   labels: [1, mapOf(LABEL_RESPONSE)],
 });
 
+export const STREAM_PASS = message({ index: [1, uint], count: [2, uint], maxStreams: [3, uint] });
+
 export const CHUNK_REFS_REQUEST = message({
   from: [1, int],
   through: [2, int],
@@ -217,7 +223,7 @@ export const CHUNK_REFS_REQUEST = message({
    * A lokits extension that other gateways ignore: requests `streams`, or `volumes` with `totals`,
    * in place of `refs`.
    */
-  byStream: [1000, message({ totals: [1, bool] })],
+  byStream: [1000, message({ totals: [1, bool], pass: [2, STREAM_PASS] })],
 });
 
 const STREAM_TOTALS = message({
@@ -228,7 +234,12 @@ const STREAM_TOTALS = message({
 });
 
 /** `table` is described in core/query/remote/stream-chunks.ts. */
-export const STREAM_CHUNKS = message({ labels: [1, repeated(string)], table: [2, bytes] });
+export const STREAM_CHUNKS = message({
+  labels: [1, repeated(string)],
+  table: [2, bytes],
+  /** In place of the streams, if they are more than the request's pass allows: their number. */
+  tooManyStreams: [3, uint],
+});
 
 export const CHUNK_REFS_RESPONSE = message({
   refs: [1, repeated(CHUNK_REF)],

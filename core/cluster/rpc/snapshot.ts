@@ -19,6 +19,7 @@ import type { ChunkRef, FlushedChunk } from "../../model/chunk-ref.ts";
 import type { CopySummary, Digest } from "../../model/digests.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { StreamWindow } from "../../ports/log-source.ts";
+import { STREAM_PASS } from "./logproto.ts";
 import { type MessageInit, type MessageOf, message, repeated } from "./message.ts";
 import { REPLICA_STATUS } from "./replica.ts";
 import { bool, bytes, int64, string, uint } from "./scalars.ts";
@@ -42,6 +43,7 @@ const OPENING = message({
   /** An encoded pipeline that replaces the selector's. Rows that it drops are not sent. */
   log: [6, bytes],
   isBackward: [7, bool],
+  pass: [8, STREAM_PASS],
 });
 
 const TIME = message({ time: [1, int64] });
@@ -90,6 +92,8 @@ export const SNAPSHOT_RESPONSE = message({
   unsent: [7, bytes],
   pageEnd: [8, PAGE_END],
   isLast: [9, bool],
+  /** The only response to an opening that selects more streams than its pass allows: their number. */
+  tooManyStreams: [10, uint],
 });
 
 export type SnapshotRequest = MessageOf<typeof SNAPSHOT_REQUEST>;

@@ -39,8 +39,12 @@ class Postings<T> implements Iterable<T> {
   }
 
   [Symbol.iterator](): Iterator<T> {
+    return this.items.values();
+  }
+
+  get items(): readonly T[] {
     if (this.size < this.#items.length) this.#compact();
-    return this.#items.values();
+    return this.#items;
   }
 
   #compact(): void {
@@ -115,6 +119,12 @@ export class LabelIndex<T extends { readonly labels: Labels }> {
     const { items, rest } = this.#findCandidates(matchers.map(compileMatcher));
     const tested = rest.filter((matcher) => !this.#matchesEveryItem(matcher, items.size));
     return tested.length === 0 ? items : this.#filter(items, tested);
+  }
+
+  /** Like `select`, as a copy. Copying an array is many times faster than iterating over it. */
+  list(matchers: readonly Matcher[]): T[] {
+    const selected = this.select(matchers);
+    return selected instanceof Postings ? selected.items.slice() : [...selected];
   }
 
   /** Returns the values of a label with their postings. */

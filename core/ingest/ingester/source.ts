@@ -7,6 +7,7 @@
 
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
+import { checkPassSize, filterPass } from "../../lib/labels/stream-pass.ts";
 import type { StreamId } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
 import { nsToMs, nsToMsCeil } from "../../model/time.ts";
@@ -23,6 +24,7 @@ import { estimateVolume } from "../../storage/store/index/estimate-volume.ts";
 import { sortByBytes } from "../../storage/tsdb/strings.ts";
 import { ChunkSpan } from "./chunk-span.ts";
 import type { Ingester } from "./ingester.ts";
+import type { Instance } from "./instance.ts";
 import { IngesterRunListing } from "./run-listing.ts";
 import { SegmentMatches } from "./segment-matches.ts";
 import type { MemChunk, Stream } from "./stream.ts";
@@ -54,7 +56,7 @@ export class IngesterSource implements LogSource {
     if (instance === undefined) return [];
     const { clock, codecs } = this.#ingester.deps;
     const pacer = new Pacer(clock, select.signal);
-    const streams = [...instance.index.select(select.matchers)];
+    const streams = selectStreams(instance, select);
     // A query that allows no runs does not use the index.
     if (hints.allowsRuns) await this.#ingester.liveIndex?.catchUp(instance, streams, select);
     const searchGroup = hints.groupFilter?.(new Set(instance.index.names()));
@@ -173,6 +175,14 @@ export class IngesterSource implements LogSource {
   }
 }
 
+/** Returns the streams that a scan wants now. Throws TooManyStreams. */
+export function selectStreams({ index }: Instance, { matchers, wants, pass }: Select): Stream[] {
+  const inPass = filterPass(index.list(matchers), pass, (stream) => stream);
+  const streams = wants === undefined ? inPass : inPass.filter(wants);
+  checkPassSize(streams.length, pass);
+  return streams;
+}
+
 interface Listing {
   readonly select: Select;
   readonly codecs: Codecs;
@@ -189,7 +199,6 @@ function addSpans(
   const directChunks = runListing?.chooseChunks(streams);
   for (let index = 0; index < streams.length; index++) {
     const stream = streams[index]!;
-    if (select.wants?.(stream) === false) continue;
     let spans: Span[] | undefined;
     const { chunks } = stream;
     for (let position = 0; position < chunks.length; position++) {

@@ -10,6 +10,7 @@ import type { Select } from "../../ports/log-source.ts";
 import { ChunkSpan } from "./chunk-span.ts";
 import type { Ingester } from "./ingester.ts";
 import { getStreamToken } from "./ownership.ts";
+import { selectStreams } from "./source.ts";
 import type { Stream } from "./stream.ts";
 
 export interface StreamCopy extends CopySummary {
@@ -42,15 +43,14 @@ export async function listCopies(
   pacer: Pacer,
   admit?: (streams: number) => void,
 ): Promise<StreamCopy[]> {
-  const { tenant, from, through, wants } = select;
+  const { tenant, from, through } = select;
   const instance = ingester.find(tenant);
   if (instance === undefined) return [];
   const ownership = ingester.ownership;
   ownership?.refresh();
   const fromMs = Math.floor(nsToMsCeil(from) / ALIGNMENT_MS) * ALIGNMENT_MS;
   const endMs = Math.ceil((nsToMsCeil(through) + 1) / ALIGNMENT_MS) * ALIGNMENT_MS;
-  const matching = [...instance.index.select(select.matchers)];
-  const streams = wants === undefined ? matching : matching.filter(wants);
+  const streams = selectStreams(instance, select);
   admit?.(streams.length);
   const nowMs = ingester.deps.clock.ticksMs();
   const copies: StreamCopy[] = [];

@@ -61,6 +61,13 @@ export class Semaphore {
     }
   }
 
+  /** Like `run`, for work that is no single function. Returns the function that ends it. */
+  acquire(signal?: AbortSignal): Promise<() => void> {
+    return new Promise((resolve, reject) => {
+      this.run(() => new Promise<void>((release) => resolve(release)), signal).catch(reject);
+    });
+  }
+
   #tryGrant(share: Share): boolean {
     if (this.#running >= this.#permits + (share.running === 0 ? this.#spare : 0)) return false;
     this.#running++;

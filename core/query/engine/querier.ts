@@ -382,6 +382,7 @@ export class Querier implements QueryService {
       stats: newScanStats(),
       signal: timeLimit.signal,
       memory,
+      passPermits: this.#deps.memory?.passPermits,
     };
     return { timeLimit, context };
   }

@@ -1,5 +1,6 @@
 /** Reads the ingesters and the store as one source, since the first read informs the second. */
 
+import { TooManyStreams } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { LogSource } from "../../ports/log-source.ts";
 import { listUnindexedChunks } from "../../storage/store/chunks/ingester-chunks.ts";
@@ -35,9 +36,13 @@ export function createClusterSource(
       const deadlineMs = clock.ticksMs() + MAX_LEAD_MS;
       const early = index.streams(select, hints);
       early.catch(() => {});
-      const { value: recent, flushed } = await ingesters.readWithFlushed(select, hints);
+      const read = await ingesters.readWithFlushed(select, hints);
+      const { value: recent, flushed } = read;
       const isValid = generation === buckets.listingGeneration && clock.ticksMs() <= deadlineMs;
-      const stored = await (isValid ? early : index.streams(select, hints));
+      const stored = await (isValid ? early : index.streams(select, hints)).catch((error) => {
+        if (!(error instanceof TooManyStreams && read.ignoresPasses)) throw error;
+        return index.streams({ ...select, pass: { ...select.pass!, maxStreams: 0 } }, hints);
+      });
       const unindexed = await listUnindexedChunks(buckets, select, { flushed, stored, recent });
       // Stored spans come first, because lines with equal timestamps keep the order of their spans.
       return stored.concat(unindexed, recent);

@@ -298,3 +298,8 @@ function parseChunkKeys(keys: readonly string[], tenant: string): FlushedChunk[]
 function toCallOptions({ tenant, signal }: Pick<Select, "tenant" | "signal">) {
   return asTenant(tenant, { signal, metadata: { [LOKITS_QUERIER_KEY]: MERGING } });
 }
+
+/** Returns how many times as many streams the ring has as one of its members. */
+export function countCopySets({ ring, replication }: CompleteReadsDeps): number {
+  return Math.max(1, ring.allReplicas("read").instances.length / replication.replicationFactor);
+}

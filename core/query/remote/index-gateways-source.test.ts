@@ -9,12 +9,12 @@ import { handleUnary } from "../../cluster/rpc/call.ts";
 import { INDEX_GATEWAY } from "../../cluster/rpc/methods.ts";
 import { PeerPool } from "../../cluster/rpc/peer-pool.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
-import { createLabels, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, labelValue, printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { Matcher } from "../../model/matcher.ts";
 import { newScanStats } from "../../model/stats.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import type { LogSource } from "../../ports/log-source.ts";
+import type { LogSource, StreamPass, StreamVolume } from "../../ports/log-source.ts";
 import { storedChunks } from "../../ports/log-source.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
@@ -89,6 +89,47 @@ async function setup({ asLoki = false } = {}) {
     remote: new IndexGatewaysSource(deps),
   };
 }
+
+test("a gateway's sums and sizes equal those of the streams in its index", async () => {
+  const { local, remote } = await setup();
+  const matchers = [{ name: "app", op: "=~", value: ".+" }] as const;
+  const select = { tenant: SINGLE_TENANT, matchers, from: START, through: END };
+  // The first lookup tells the client that the gateway has the extension.
+  await remote.streams(select);
+  const byStream = await remote.volume(select);
+  const withoutLabels = byStream.map(({ stream: { fingerprint }, chunks, entries, bytes }) => {
+    return { stream: { labels: [], fingerprint }, chunks, entries, bytes };
+  });
+  assert.deepEqual(await remote.volume({ ...select, sumsBy: [] }), withoutLabels);
+  const sumByApp = (volumes: readonly StreamVolume[]) => {
+    const sums: Record<string, number> = {};
+    for (const { stream, bytes } of volumes) {
+      const app = labelValue(stream.labels, "app");
+      sums[app] = (sums[app] ?? 0) + bytes;
+    }
+    return sums;
+  };
+  assert.deepEqual(
+    sumByApp(await remote.volume({ ...select, sumsBy: ["app"] })),
+    sumByApp(byStream),
+  );
+  assert.equal(byStream.length, (await local.series(select)).length);
+});
+
+test("a gateway lists each stream in one pass, and refuses a pass with too many", async () => {
+  const { remote } = await setup();
+  const select = { tenant: SINGLE_TENANT, matchers: [], from: START, through: END };
+  const list = async (pass?: StreamPass) =>
+    (await remote.streams({ ...select, pass })).map(({ stream }) => printLabels(stream.labels));
+  const all = await list();
+  const halves = await Promise.all([0, 1].map((index) => list({ index, count: 2, maxStreams: 0 })));
+  assert.ok(halves.every(({ length }) => length > 0));
+  assert.deepEqual(halves.flat().sort(), all.sort());
+  await assert.rejects(list({ index: 0, count: 1, maxStreams: all.length - 1 }), {
+    name: "TooManyStreams",
+    streams: all.length,
+  });
+});
 
 /**
  * Makes a gateway behave like Loki's, by ignoring `byStream`: the lokits extension to GetChunkRef

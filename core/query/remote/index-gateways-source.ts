@@ -9,7 +9,7 @@ import type { Network, PeerCall } from "../../cluster/rpc/quorum.ts";
 import { Quorum, unaryCall } from "../../cluster/rpc/quorum.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import type { StreamId } from "../../model/block.ts";
-import { BadRequest, Unavailable } from "../../model/errors.ts";
+import { BadRequest, TooManyStreams, Unavailable } from "../../model/errors.ts";
 import { groupBy } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type {
@@ -27,6 +27,7 @@ import { listLabelNames } from "../engine/restricted-source.ts";
 import { buildIndexRequest, createVolumesCall, printIndexSelector } from "./index-calls.ts";
 import { estimateLabelBytes, StreamCache } from "./stream-cache.ts";
 import { decodeStreamChunks } from "./stream-chunks.ts";
+import { addSums, buildSumsRequest, decodeSizes } from "./volume-sums.ts";
 
 export interface IndexGatewaysOptions extends Network {
   /** The addresses for a tenant, in the order to try them. */
@@ -64,7 +65,7 @@ export class IndexGatewaysSource implements LogSource {
 
   async streams(select: Select, hints?: ReadHints): Promise<StreamSpans[]> {
     const { buckets } = this.#options;
-    const response = await this.#requestChunkRefs(select, { totals: false });
+    const response = await this.#requestChunkRefs(select, { totals: false, pass: select.pass });
     if (response === undefined) return await buckets.source.streams(select, hints);
     const withSpans = ({ stream, chunks }: IndexedSeries) => ({
       stream,
@@ -73,7 +74,8 @@ export class IndexGatewaysSource implements LogSource {
     // Only lokits gateways send `streams`. Loki's send fingerprints, whose labels are looked up
     // below.
     if (response.streams) {
-      const { labels } = response.streams;
+      const { labels, tooManyStreams } = response.streams;
+      if (tooManyStreams > 0) throw new TooManyStreams(tooManyStreams);
       select.memory?.reserve(labels.reduce((sum, text) => sum + estimateLabelBytes(text), 0));
       return decodeStreamChunks(response.streams, this.#streamCache).map(withSpans);
     }
@@ -125,12 +127,18 @@ export class IndexGatewaysSource implements LogSource {
   }
 
   async volume(select: Select): Promise<StreamVolume[]> {
+    const sums = await this.#readSums(select);
+    if (sums !== undefined) return sums;
     const sized = this.#hasExtension
       ? await this.#requestChunkRefs(select, { totals: true })
       : undefined;
     const totals = sized?.volumes?.streams;
-    if (totals)
+    if (totals) {
+      select.memory?.reserve(
+        totals.reduce((sum, { labels }) => sum + estimateLabelBytes(labels), 0),
+      );
       return totals.map((item) => ({ ...item, stream: this.#streamCache.fromText(item.labels) }));
+    }
     const names = await this.labelNames(select);
     if (names.length === 0) return [];
     const call = createVolumesCall(INDEX_GATEWAY, select, names, this.#streamCache);
@@ -138,11 +146,24 @@ export class IndexGatewaysSource implements LogSource {
     return response ?? this.#options.buckets.source.volume(select);
   }
 
+  /** Returns undefined if the caller needs the labels of all streams. */
+  async #readSums(select: Select): Promise<StreamVolume[] | undefined> {
+    if (select.sumsBy === undefined || select.matchers.length === 0) return undefined;
+    if (select.sumsBy.length === 0) {
+      const request = { ...buildIndexRequest(select), wantsSizes: true };
+      const response = await this.#callAnyGateway(select, unaryCall(INDEX_GATEWAY.stats, request));
+      return response && decodeSizes([response], select);
+    }
+    const call = unaryCall(INDEX_GATEWAY.volume, buildSumsRequest(select));
+    const response = await this.#callAnyGateway(select, call);
+    return response && addSums([response], 1, this.#streamCache);
+  }
+
   /**
    * Calls GetChunkRef with the lokits extension. With `totals`, it requests each stream's volume
    * instead of its chunks.
    */
-  async #requestChunkRefs(select: Select, byStream: { readonly totals: boolean }) {
+  async #requestChunkRefs(select: Select, byStream: { totals: boolean } & Pick<Select, "pass">) {
     const request = {
       ...buildIndexRequest(select),
       matchers: printIndexSelector(select),

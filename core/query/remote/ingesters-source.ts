@@ -28,7 +28,7 @@ import { createVolumesCall } from "./index-calls.ts";
 import { SnapshotReader } from "./read-snapshots.ts";
 import { listSeries, readStreams } from "./read-streams.ts";
 import { StreamCache } from "./stream-cache.ts";
-import { estimateVolumeSums } from "./volume-sums.ts";
+import { readIngesterSums } from "./volume-sums.ts";
 
 export interface IngestersOptions extends CompleteReadsDeps {
   /** The storage schema. If it is omitted, the index is assumed to be TSDB. */
@@ -71,11 +71,14 @@ export class IngestersSource implements LogSource {
     return (await this.readWithFlushed(select, hints)).value;
   }
 
-  /** Also returns the flushed chunks, which may not be in a visible index yet. */
+  /**
+   * Also returns the flushed chunks, which may not be in a visible index yet. Loki's calls have no
+   * passes, so each pass would fetch the lines of all.
+   */
   async readWithFlushed(
     select: Select,
     hints: ReadHints = {},
-  ): Promise<CompleteRead<StreamSpans[]>> {
+  ): Promise<CompleteRead<StreamSpans[]> & { readonly ignoresPasses?: boolean }> {
     const { clock, release, schema = [], sliceBytes = SLICE_BYTES } = this.#options;
     const shared = {
       select,
@@ -91,7 +94,7 @@ export class IngestersSource implements LogSource {
     if (snapshots !== undefined) return snapshots;
     if (await this.#canSkipIngesters(select)) return { value: [], flushed: [] };
     const read = (access: ReplicaAccess) => readStreams({ ...shared, ...access });
-    return await this.#reads.run(select, read, { listsChunks: true });
+    return { ...(await this.#reads.run(select, read, { listsChunks: true })), ignoresPasses: true };
   }
 
   labelNames(select: Select): Promise<string[]> {
@@ -114,11 +117,10 @@ export class IngestersSource implements LogSource {
   async volume(select: Select): Promise<StreamVolume[]> {
     if (await this.#canSkipIngesters(select)) return [];
     const quorum = this.#reads.createQuorum(select);
-    const [names, sums] = await Promise.all([
-      listLabels(quorum, select),
-      estimateVolumeSums(quorum, select, { ...this.#options, streamCache: this.#streamCache }),
-    ]);
-    if (sums !== undefined || names.length === 0) return sums ?? [];
+    const sums = await readIngesterSums(quorum, select, this.#options, this.#streamCache);
+    if (sums !== undefined) return sums;
+    const names = await listLabels(quorum, select);
+    if (names.length === 0) return [];
     const call = createVolumesCall(QUERIER, select, names, this.#streamCache);
     const volumes = (await quorum.call(call)).flat();
     const largest: StreamVolume[] = [];

@@ -2,15 +2,21 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
+import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { takeFastPathUses } from "../../model/fast-paths.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { NS_PER_SECOND } from "../../model/time.ts";
-import { TestIngesters } from "../../server/grpc/testing/ingesters.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { SCHEMA_V13, TestIngesters } from "../../server/grpc/testing/ingesters.ts";
 import { settle } from "../../sim/clock.ts";
+import { MemoryObjectStore } from "../../sim/store.ts";
+import { Bucket } from "../../storage/store/bucket.ts";
+import { Buckets } from "../../storage/store/objects/buckets.ts";
 import { Querier } from "../engine/querier.ts";
 import { restrictSource } from "../engine/restricted-source.ts";
 import { toPushedStream } from "../engine/scan/memory-scanner.ts";
+import { createClusterSource } from "./cluster-source.ts";
 
 const NOW = 1_700_000_000_000_000_000n;
 const STREAMS = 10_200;
@@ -45,7 +51,7 @@ async function setUp() {
       await clock.advance(100);
     }
   };
-  return { source: ingesters.source, deps, advance };
+  return { source: ingesters.source, members: ingesters.members, streams, deps, advance };
 }
 
 test("a broad scan waits for the snapshots of another, unless that has stalled", {
@@ -99,4 +105,29 @@ test("sizes come from the ingesters' sums, and a list of all streams is refused"
   assert.deepEqual(await restricted.indexStats(TENANTS, RANGE, signal), sizeOf(STREAMS / 3));
 
   await Promise.all([assert.rejects(source.series(SELECT), /memory limit/), advance(6000)]);
+});
+
+test("statistics count a stream with stored and recent lines once, and a flushed chunk too", {
+  timeout: 120_000,
+}, async () => {
+  const { source, members, streams, deps } = await setUp();
+  const { clock } = deps;
+  const location = { form: "plain", indexPrefix: "index/", uploader: "ingester" } as const;
+  const storeDeps = { ...deps, schema: SCHEMA_V13, codecs: portableCodecs, logger: NOOP_LOGGER };
+  const objects = new MemoryObjectStore();
+  const buckets = new Buckets([new Bucket({ ...location, ...storeDeps, objects })]);
+  const flushed = streams.slice(0, 100);
+  const later = flushed.map(({ labels }) =>
+    toPushedStream(labels, [{ time: NOW + 1n, line: "next", metadata: [] }]),
+  );
+  for (const { ingester } of members) {
+    for (const { labelText } of flushed)
+      ingester.find(SINGLE_TENANT)!.find(labelText)!.chunks[0]!.closed = true;
+    await ingester.createFlusher(buckets).sweep({ uploadIndex: true });
+    await ingester.push(SINGLE_TENANT, later);
+  }
+  const cluster = createClusterSource(source, { buckets, index: buckets.source, clock });
+  const querier = new Querier({ ...deps, sources: [cluster] });
+  const { bytes: _bytes, ...counts } = await querier.indexStats(TENANTS, RANGE, signal);
+  assert.deepEqual(counts, { streams: STREAMS, chunks: STREAMS + 100, entries: STREAMS + 100 });
 });

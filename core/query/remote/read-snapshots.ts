@@ -6,7 +6,7 @@
  */
 
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
-import { Corrupt, MemoryExhausted, Unavailable } from "../../model/errors.ts";
+import { Corrupt, MemoryExhausted, TooManyStreams, Unavailable } from "../../model/errors.ts";
 import { FAST_PATHS } from "../../model/fast-paths.ts";
 import type { StreamSpans } from "../../ports/log-source.ts";
 import { chooseCopies } from "./choose-copies.ts";
@@ -16,6 +16,7 @@ import type {
   CompleteReadsDeps,
   ReplicaAccess,
 } from "./complete-reads.ts";
+import { countCopySets } from "./complete-reads.ts";
 import { IngesterBusy, SnapshotOpener } from "./open-snapshots.ts";
 import { buildLogQuery, createFailover, type IngesterRead } from "./read-streams.ts";
 import { describeCopies, listChunkSpans, listPageSpans } from "./snapshot-spans.ts";
@@ -86,8 +87,9 @@ export class SnapshotReader {
 
   async #readSnapshots(read: Read, lease: AbortSignal) {
     const { select, hints, release, clock, sliceBytes } = read;
-    const { from, through, shards = [], memory } = select;
+    const { from, through, shards = [], memory, pass } = select;
     const { ring } = this.#deps;
+    const copySets = countCopySets(this.#deps);
     const opening = {
       release: release!,
       selector: buildLogQuery(select, hints),
@@ -96,6 +98,7 @@ export class SnapshotReader {
       from,
       through,
       shards,
+      pass: pass && { ...pass, maxStreams: Math.ceil(pass.maxStreams / copySets) },
     };
     const request = hints.page && {
       limit: Number.isFinite(hints.page.limit) ? hints.page.limit : 0,
@@ -109,7 +112,9 @@ export class SnapshotReader {
       ...(memory && { memory: releaseOnAbort(memory, lease) }),
     };
     const quorum = this.#reads.createQuorum(select);
-    const listings = await this.#opener.open(quorum, [opening, request], deps);
+    const listings = await this.#opener.open(quorum, [opening, request], deps).catch((error) => {
+      throw error instanceof TooManyStreams ? new TooManyStreams(copySets * error.streams) : error;
+    });
     const statuses = new Map(listings.map(({ member, status }) => [member.id, status]));
     const access = this.#reads.check(select, quorum, statuses);
     if (access === undefined) return undefined;

@@ -29,7 +29,13 @@ import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import { type Block, EMPTY_BLOCK } from "../../model/block.ts";
 import type { FlushedChunk } from "../../model/chunk-ref.ts";
 import type { CopySummary } from "../../model/digests.ts";
-import { Corrupt, MemoryExhausted, ReaderLost, Unavailable } from "../../model/errors.ts";
+import {
+  Corrupt,
+  MemoryExhausted,
+  ReaderLost,
+  TooManyStreams,
+  Unavailable,
+} from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type {
@@ -143,6 +149,7 @@ export class Snapshot implements RemoteReader {
     this.#send({ opening, page });
     try {
       await this.#receive(Infinity, (response) => {
+        if (response.tooManyStreams > 0) throw new TooManyStreams(response.tooManyStreams);
         const countBefore = summaries.length + flushed.length;
         decodeSummaries(response.summaries, summaries);
         decodeFlushed(response.flushed, flushed);

@@ -13,7 +13,7 @@ import { Corrupt } from "../../model/errors.ts";
 import type { IndexedSeries } from "../../storage/tsdb/series-cache.ts";
 import type { StreamCache } from "./stream-cache.ts";
 
-type StreamChunks = MessageOf<typeof STREAM_CHUNKS>;
+type StreamChunks = Pick<MessageOf<typeof STREAM_CHUNKS>, "labels" | "table">;
 
 /**
  * The record sizes of `table`, which is big-endian. Each entry of `labels` has one stream record,

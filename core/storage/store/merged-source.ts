@@ -1,6 +1,9 @@
 /** Combines several log sources into one by merging their results. */
 
+import { hashLabels } from "../../lib/labels/stream-interner.ts";
 import { distinctStreams, numbersByLabels } from "../../lib/labels/stream-numbers.ts";
+import type { StreamId } from "../../model/block.ts";
+import { getOrInsert } from "../../model/maps.ts";
 import type { LogSource, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
 import { mergeSortedStrings } from "../tsdb/strings.ts";
 
@@ -42,13 +45,22 @@ function addVolumes(a: StreamVolume, b: StreamVolume): StreamVolume {
   };
 }
 
+function numbersByHash(lists: readonly (readonly StreamId[])[]): number[][] {
+  const numbers = new Map<bigint, number>();
+  return lists.map((list) =>
+    list.map((stream) => getOrInsert(numbers, hashLabels(stream), () => numbers.size)),
+  );
+}
+
 /** Sums volumes by stream. Each input list must contain a stream at most once. */
 export function sumVolumes(results: readonly (readonly StreamVolume[])[]): StreamVolume[] {
   /**
    * Numbers the distinct streams in order of first appearance, which is also their position in
    * `sums`.
    */
-  const streamNumbers = numbersByLabels(results.map((found) => found.map(({ stream }) => stream)));
+  const lists = results.map((found) => found.map(({ stream }) => stream));
+  const hasLabels = lists.every((list) => list[0]?.labels.length !== 0);
+  const streamNumbers = hasLabels ? numbersByLabels(lists) : numbersByHash(lists);
   const sums: StreamVolume[] = [];
   results.forEach((found, list) => {
     found.forEach((volume, position) => {

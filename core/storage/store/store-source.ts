@@ -4,6 +4,7 @@
  */
 
 import { Pacer } from "../../lib/concurrency/pacer.ts";
+import { checkPassSize, filterPass } from "../../lib/labels/stream-pass.ts";
 import type { StreamId } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { LimitExceeded } from "../../model/errors.ts";
@@ -71,12 +72,13 @@ export class StoreSource implements LogSource {
   async streams(select: Select, hints?: ReadHints): Promise<StreamSpans[]> {
     const { limits, meter, clock, segments } = this.#options;
     const samples: Sample[] = [];
-    const found = await this.#findSeries(select, samples, hints);
+    const all = await this.#findSeries(select, samples, hints);
     const { maxChunksPerQuery } = limits.forTenant(select.tenant);
     // Statistics and errors must not reveal the streams that a label policy hides.
-    const { wants } = select;
-    const count = countChunks(wants ? found.filter(({ stream }) => wants(stream)) : found);
-    if (select.stats !== undefined) select.stats.chunksRef += count;
+    const { wants, pass } = select;
+    const wanted = wants ? all.filter(({ stream }) => wants(stream)) : all;
+    // The limit is on the chunks of all passes.
+    const count = countChunks(wanted);
     meter.observe("loki_chunk_store_chunks_per_query", count);
     if (maxChunksPerQuery > 0 && count > maxChunksPerQuery) {
       throw new LimitExceeded(
@@ -85,6 +87,9 @@ export class StoreSource implements LogSource {
           "narrow the time range or the selector",
       );
     }
+    const found = filterPass(wanted, pass, ({ stream }) => stream);
+    checkPassSize(found.length, pass);
+    if (select.stats !== undefined) select.stats.chunksRef += countChunks(found);
     const pacer = new Pacer(clock, select.signal);
     const streams: StreamSpans[] = [];
     const context = this.#createReadContext(select);
@@ -116,10 +121,9 @@ export class StoreSource implements LogSource {
   }
 
   /** Returns spans that are located in the segments, and as few as possible. */
-  async #joinChunks(found: readonly IndexedSeries[], context: ChunkReadContext) {
+  async #joinChunks(wanted: readonly IndexedSeries[], context: ChunkReadContext) {
     const { segments, select } = context;
-    const { tenant, stats, signal, wants } = select;
-    const wanted = wants ? found.filter(({ stream }) => wants(stream)) : found;
+    const { tenant, stats, signal } = select;
     const streams = new Array<StreamSpans>(wanted.length);
     let incomplete = Array.from(wanted.keys());
     await segments.search({ tenant, stats: stats!, signal, purpose: "columns" }, (finder) => {

@@ -49,6 +49,7 @@ const PROBES: Record<FastPathName, readonly [setup: string, TestRequest]> = {
   chunkRuns: ["long-range", graph('sum(count_over_time({app="small"} [30m]))')],
   dayWindows: ["long-range", RARE_VALUE],
   timeWindows: ["memory-half-flushed", BULK_ERRORS],
+  streamPasses: ["passes", instant('sum(count_over_time({app=~".+"} [3h]))')],
   indexThread: ["memory-merged", COUNT],
   blockReads: ["long-range", lines('{app="bulk"} |= "panic disk"')],
   directRuns: ["tenants", graph('sum by (env) (count_over_time({app="small"} [30m]))')],

@@ -380,6 +380,22 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     };
   },
 
+  /** The same behind an index gateway, with a querier that lists only a few streams at a time. */
+  async passes(testbed) {
+    const fastPaths = "streamPasses.memoryFraction=0,streamPasses.minStreams=4";
+    const cluster = await testbed.cluster(
+      [...CLUSTER_ROLES, "index-gateway"],
+      REPLICATED,
+      fastPaths,
+    );
+    const writer = cluster.url("write-0");
+    await testbed.requestDeletions(cluster.url("compactor"));
+    await eventually(() => push(writer, timeSlice(testbed.data.streams, 0, 0.5)));
+    await flush(writer);
+    await push(writer, timeSlice(testbed.data.streams, 0.45, 1));
+    return queryOnce({ url: cluster.url("querier") });
+  },
+
   /**
    * Three members with all roles, which spread the stored lines among them. One has missed some of
    * the lines in memory, and is not the one that is asked.

@@ -34,9 +34,8 @@ export async function estimateScanSize(
 }
 
 export function totalVolume(volumes: readonly StreamVolume[]): IndexStats {
-  const sum = { streams: 0, chunks: 0, bytes: 0, entries: 0 };
-  for (const { streamCount = 1, chunks, bytes, entries } of volumes) {
-    sum.streams += streamCount;
+  const sum = { streams: volumes.length, chunks: 0, bytes: 0, entries: 0 };
+  for (const { chunks, bytes, entries } of volumes) {
     sum.chunks += chunks;
     sum.bytes += bytes;
     sum.entries += entries;

@@ -3,6 +3,7 @@
  * block and merging the results. With a limit, its memory follows that limit. Without one, it holds
  * about one block per stream. Equal timestamps are ordered by stream fingerprint, then by arrival.
  */
+
 import { BufferLease } from "../../../lib/bytes/buffer-pool.ts";
 import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
@@ -12,12 +13,15 @@ import { LabelSet } from "../../../logql/stages/label-set.ts";
 import type { MatchedRows } from "../../../logql/stages/matched-rows.ts";
 import type { RowRange } from "../../../logql/stages/stage-runner.ts";
 import type { RangeAggregation } from "../../../logql/syntax/ast.ts";
+import { compareBigInts } from "../../../model/bigints.ts";
 import type { Block, StreamBlock, StreamId } from "../../../model/block.ts";
+import type { StreamPass } from "../../../ports/log-source.ts";
 import type { LineEntry } from "../../../ports/query-service.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { TENANT_ID } from "../multi-tenant.ts";
 import { scanMatchers } from "../plan/stream-matchers.ts";
 import type { QueryContext, ScanRequest } from "../runtime/context.ts";
+import { readInPasses } from "../runtime/stream-passes.ts";
 import { listDayWindows } from "../scan/day-windows.ts";
 import { mergeRuns, type Run, type SortedBatch } from "./merge.ts";
 import { type LinePipeline, SamplePipeline } from "./pipeline.ts";
@@ -65,6 +69,7 @@ const MIN_BATCH_FRACTION = 1 / 16;
  * order, because the merge would have to hold all of it.
  */
 const MAX_CUTOFF_LINES = 20_000;
+const PASS_BATCH_LINES = 1024;
 /** Estimated heap sizes, apart from text. */
 const RUN_OVERHEAD_BYTES = 512;
 const ROW_OVERHEAD_BYTES = 16;
@@ -108,13 +113,43 @@ export async function* readOrderedLines(input: LinesInput): AsyncGenerator<reado
   let found = 0;
   for (const window of listDayWindows(input.request, input.limit, () => found)) {
     const request = { ...input.request, ...window };
-    for await (const lines of readOrderedRows(
-      { ...input, request, limit: input.limit - found },
-      LINES,
-    )) {
+    for await (const lines of readFirstLines({ ...input, request, limit: input.limit - found })) {
       found += lines.length;
       yield lines;
     }
+  }
+}
+
+/**
+ * If the streams are read in passes, the first lines are known only after the last. A long result
+ * cannot be held until then, so it is read in one pass.
+ */
+async function* readFirstLines(input: LinesInput): AsyncGenerator<readonly OrderedLine[]> {
+  const { limit, budget, context } = input;
+  if (limit > MAX_CUTOFF_LINES) return yield* readOrderedRows(input, LINES);
+  const isForward = input.request.direction === "forward";
+  const compare = (a: OrderedLine, b: OrderedLine) =>
+    (isForward ? compareBigInts(a.time, b.time) : compareBigInts(b.time, a.time)) ||
+    compareBigInts(streamRank(a.stream), streamRank(b.stream));
+  const memory = budget.child();
+  let first: OrderedLine[] = [];
+  async function* read(pass: StreamPass) {
+    const lastTime = first[limit - 1]?.time;
+    const range =
+      lastTime === undefined ? {} : isForward ? { through: lastTime + 1n } : { from: lastTime };
+    const request = { ...input.request, ...range, pass };
+    const batches = readOrderedRows({ ...input, request }, LINES);
+    if (pass.count === 1) return yield* batches;
+    const lines = await collectLines(batches, memory);
+    first = first.concat(lines).sort(compare).slice(0, limit);
+    memory.resize(estimateBatchMemory(first));
+  }
+  try {
+    yield* readInPasses(read, context);
+    for (let start = 0; start < first.length; start += PASS_BATCH_LINES)
+      yield first.slice(start, start + PASS_BATCH_LINES);
+  } finally {
+    memory.close();
   }
 }
 

@@ -6,8 +6,10 @@ import { BufferLease } from "../../../lib/bytes/buffer-pool.ts";
 import type { MatchedRows } from "../../../logql/stages/matched-rows.ts";
 import type { Grouping } from "../../../logql/syntax/ast.ts";
 import type { StreamBlock } from "../../../model/block.ts";
+import type { StreamPass } from "../../../ports/log-source.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import type { QueryContext, ScanRequest } from "../runtime/context.ts";
+import { readInPasses } from "../runtime/stream-passes.ts";
 import type { LinePipeline } from "./pipeline.ts";
 
 /** Yields each block with its matching rows. They are valid until the iteration ends. */
@@ -18,8 +20,9 @@ export async function* readUnorderedRows(
 ): AsyncGenerator<{ input: StreamBlock; matches: MatchedRows }> {
   const lease = new BufferLease();
   try {
-    const blocks = context.scanner.scan({ ...request, lease, byStream: true }, context);
-    for await (const input of blocks) {
+    const scan = (pass: StreamPass) =>
+      context.scanner.scan({ ...request, lease, byStream: true, pass }, context);
+    for await (const input of readInPasses(scan, context)) {
       const range = rowsWithin(input.block, request.from, request.through);
       if (range.first === range.end) continue;
       const matches = await pipeline.run(input, range);

@@ -4,13 +4,14 @@
  */
 
 import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
+import type { Semaphore } from "../../../lib/concurrency/semaphore.ts";
 import type { StreamBlock, StreamId } from "../../../model/block.ts";
 import type { Matcher } from "../../../model/matcher.ts";
 import type { ReadLease } from "../../../model/read-lease.ts";
 import type { ScanStats } from "../../../model/stats.ts";
 import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { Clock } from "../../../ports/clock.ts";
-import type { Span } from "../../../ports/log-source.ts";
+import type { Span, StreamPass } from "../../../ports/log-source.ts";
 import type { Direction } from "../../../ports/query-service.ts";
 import type { LeafRun } from "../operators/range/leaf.ts";
 import type { LogConsumer, MetricScan } from "../plan/physical.ts";
@@ -31,6 +32,8 @@ export interface ScanContext {
   readonly bypassesCache?: boolean;
   /** A scan that lists more bytes of lines fails with status 412, before it reads any. */
   readonly maxBytes?: number | undefined;
+  /** Lets the passes of scans over very many streams take turns, so that each fits into memory. */
+  readonly passPermits?: Semaphore | undefined;
 }
 
 export type PipelineContext = Pick<ScanContext, "search" | "clock" | "signal">;
@@ -63,6 +66,8 @@ export interface ScanRequest {
   readonly cutoff?: Cutoff | undefined;
   /** The number of matching rows after which the consumer stops. It only guides prefetching. */
   readonly limit?: number;
+  /** Restricts the scan to some streams. It may throw TooManyStreams before its first block. */
+  readonly pass?: StreamPass | undefined;
   /** Lets a consumer without filters that needs only a sample choose among the listed spans. */
   readonly selectSpans?: <T extends ListedSpan>(spans: readonly T[]) => T[];
 }

@@ -79,6 +79,8 @@ export class QueryMemory {
    * other of memory.
    */
   readonly permits: Semaphore;
+  /** A pass over many streams may take a quarter of the pool, and two leave room for small queries. */
+  readonly passPermits = new Semaphore(2);
   readonly #deps: QueryMemoryDeps;
   /**
    * Restarted queries take turns through this lock. The query that holds it has priority in the

@@ -7,20 +7,36 @@
 import { BufferLease } from "../../../lib/bytes/buffer-pool.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { deriveSignal } from "../../../lib/concurrency/scheduler.ts";
+import { filterPass } from "../../../lib/labels/stream-pass.ts";
 import type { StreamBlock } from "../../../model/block.ts";
 import { BadRequest } from "../../../model/errors.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
+import { newScanStats } from "../../../model/stats.ts";
 import type { Tenant } from "../../../model/tenant.ts";
-import type { LogSource, ReadHints, Select, StreamSpans } from "../../../ports/log-source.ts";
+import type {
+  LogSource,
+  ReadHints,
+  Select,
+  StreamPass,
+  StreamSpans,
+} from "../../../ports/log-source.ts";
 import { FilterTaskBatcher } from "../exchange/filter-tasks.ts";
 import { inlineExchange } from "../exchange/run-task.ts";
 import { TASK_BYTES, type TaskWorkers } from "../exchange/tasks.ts";
+import {
+  createLeafRuns,
+  mergeResult,
+  type PartialResult,
+  packResult,
+} from "../operators/partial-aggregate.ts";
 import type { LeafRun } from "../operators/range/leaf.ts";
 import { getDistributableStages } from "../plan/distribution.ts";
 import { encodeMessage } from "../plan/message.ts";
 import type { MetricScan } from "../plan/physical.ts";
 import { hasReusablePanes } from "../plan/reusable-panes.ts";
+import { createBudget } from "../runtime/budget.ts";
 import type { ScanContext, Scanner, ScanRequest } from "../runtime/context.ts";
+import { readInPasses } from "../runtime/stream-passes.ts";
 import { type AggregateOptions, aggregateSources } from "./aggregate-scan.ts";
 import { getDirectRunLimits } from "./direct-runs.ts";
 import { mayExtract } from "./extracted-scan.ts";
@@ -128,20 +144,45 @@ export class SourceScanner implements Scanner {
     }
   }
 
-  async aggregate(
+  async aggregate(plan: MetricScan, leaves: readonly LeafRun[], context: ScanContext) {
+    const read = (pass: StreamPass) => this.#readPass(plan, leaves, context, pass);
+    for await (const result of readInPasses(read, context))
+      await mergeResult(result, leaves, context);
+  }
+
+  /** A pass with all streams adds to `leaves` itself, and yields nothing. */
+  async *#readPass(
+    plan: MetricScan,
+    leaves: readonly LeafRun[],
+    context: ScanContext,
+    pass: StreamPass,
+  ): AsyncGenerator<PartialResult> {
+    const { cache, maxMemoryBytes = 0 } = this.#options;
+    if (pass.count === 1) return await this.#aggregatePass(plan, leaves, context, pass, cache);
+    yield await context.memory.child().use(async (memory) => {
+      // The cache stores the state of the leaves, so each pass needs its own.
+      const ownLeaves = createLeafRuns(plan, createBudget(maxMemoryBytes, memory));
+      const ownCache = cache && { ...cache, scope: `${cache.scope} ${pass.index}/${pass.count}` };
+      await this.#aggregatePass(plan, ownLeaves, { ...context, memory }, pass, ownCache);
+      return packResult(plan, ownLeaves, newScanStats());
+    });
+  }
+
+  async #aggregatePass(
     plan: MetricScan,
     leaves: readonly LeafRun[],
     parentContext: ScanContext,
+    pass: StreamPass,
+    cache: ScannerOptions["cache"],
   ): Promise<void> {
     const { matchers, from, through } = plan.scan;
     const { context, cancel } = createCancellableContext(parentContext);
     const workers = this.#getWorkers(context);
     const { maxMemoryBytes = 0 } = this.#options;
-    const { cache } = this.#options;
     const { allowsPushdown } = context;
     const needsText = plan.consumers.some(({ textReason }) => textReason !== undefined);
     const locatesChunks = !needsText || (cache !== undefined && plan.consumers.every(mayExtract));
-    const select = { matchers, from, through, lease: new BufferLease() };
+    const select = { matchers, from, through, pass, lease: new BufferLease() };
     const hints = {
       literals: plan.literals,
       byStream: true,
@@ -177,8 +218,12 @@ export class SourceScanner implements Scanner {
     signal.addEventListener("abort", () => listMemory.close(), { once: true });
     const tenantSelect = { ...select, tenant: this.#tenant, stats, signal, memory: listMemory };
     const found = [];
-    for (const source of this.#sources) found.push(await source.streams(tenantSelect, hints));
-    if (maxBytes !== undefined) checkListedBytes(found.flat(), maxBytes);
+    for (const source of this.#sources) {
+      const listed = await source.streams(tenantSelect, hints);
+      found.push(filterPass(listed, select.pass, ({ stream }) => stream));
+    }
+    if (maxBytes !== undefined)
+      checkListedBytes(found.flat(), Math.floor(maxBytes / (select.pass?.count ?? 1)));
     return found;
   }
 }

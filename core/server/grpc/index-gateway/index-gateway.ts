@@ -10,7 +10,7 @@ import { INDEX_GATEWAY, type Method } from "../../../cluster/rpc/methods.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
 import { parseQuery } from "../../../logql/syntax/parse.ts";
 import { collectSelectors } from "../../../logql/syntax/visit.ts";
-import { Unavailable } from "../../../model/errors.ts";
+import { TooManyStreams, Unavailable } from "../../../model/errors.ts";
 import { METRIC_NAME } from "../../../model/labels.ts";
 import type { Schema } from "../../../model/schema.ts";
 import { newScanStats } from "../../../model/stats.ts";
@@ -24,6 +24,7 @@ import {
   parseIndexRequest,
 } from "../../../query/remote/index-calls.ts";
 import { encodeStreamChunks } from "../../../query/remote/stream-chunks.ts";
+import { encodeSizes } from "../../../query/remote/volume-sums.ts";
 import { overlapFraction } from "../../../storage/store/index/estimate-volume.ts";
 import { inShards, resolveShards } from "../../../storage/store/index/shard.ts";
 import type { IndexedSeries } from "../../../storage/tsdb/series-cache.ts";
@@ -84,9 +85,15 @@ export function serveIndex(
         }));
         return { volumes: { streams } };
       }
-      const series = await listStoredChunks(source, select);
-      if (request.byStream) return { streams: encodeStreamChunks(series) };
-      return toChunkRefsResponse(series, select);
+      if (!request.byStream)
+        return toChunkRefsResponse(await listStoredChunks(source, select), select);
+      try {
+        const { pass } = request.byStream;
+        return { streams: encodeStreamChunks(await listStoredChunks(source, { ...select, pass })) };
+      } catch (error) {
+        if (!(error instanceof TooManyStreams)) throw error;
+        return { streams: { tooManyStreams: error.streams } };
+      }
     }),
     ...handleIndexRequest(INDEX_GATEWAY.series, async (source, select) => ({
       series: (await source.series(select)).map(({ labels }) => ({
@@ -99,9 +106,10 @@ export function serveIndex(
     ...handleIndexRequest(INDEX_GATEWAY.labelValues, async (source, select, { labelName }) => ({
       values: await source.labelValues(select, labelName),
     })),
-    ...handleIndexRequest(INDEX_GATEWAY.stats, async (source, select, request) =>
-      indexStats(await estimateStreamSizes(source, select, request)),
-    ),
+    ...handleIndexRequest(INDEX_GATEWAY.stats, async (source, select, request) => {
+      const volumes = await estimateStreamSizes(source, select, request);
+      return request.wantsSizes ? { sizes: encodeSizes(volumes) } : indexStats(volumes);
+    }),
     ...handleIndexRequest(INDEX_GATEWAY.volume, async (source, select, request) =>
       buildVolumeResponse(request, select, await estimateStreamSizes(source, select, request)),
     ),

@@ -22,6 +22,7 @@ import {
   indexStats,
   parseIndexRequest,
 } from "../../../query/remote/index-calls.ts";
+import { encodeSizes } from "../../../query/remote/volume-sums.ts";
 import { inShards, resolveShards } from "../../../storage/store/index/shard.ts";
 import { sumVolumes } from "../../../storage/store/merged-source.ts";
 import { sortByBytes } from "../../../storage/tsdb/strings.ts";
@@ -95,6 +96,8 @@ export function serveIngesterMetadata(
     ...handleUnary(QUERIER.stats, async (request, call) => {
       const select = parseIndexRequest(request, call);
       if (!isLokitsQuerier(call)) return indexStats(volumesIncludingUploaded(select));
+      if (request.wantsSizes)
+        return { sizes: encodeSizes(computeUnroundedVolume(ingester, select)) };
       // lokits queriers size their fetches by these statistics, so include in-memory chunks that
       // are already indexed.
       return indexStats(computeUnroundedVolume(ingester, select, { all: true }));

@@ -27,10 +27,11 @@ import { BufferLease } from "../../../lib/bytes/buffer-pool.ts";
 import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { waitAtMost } from "../../../lib/concurrency/timeout.ts";
+import { filterPass } from "../../../lib/labels/stream-pass.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
 import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
-import { BadRequest } from "../../../model/errors.ts";
+import { BadRequest, TooManyStreams } from "../../../model/errors.ts";
 import { nsToMsCeil } from "../../../model/time.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Select, StreamSpans, StreamWindow } from "../../../ports/log-source.ts";
@@ -99,6 +100,7 @@ export async function* serveSnapshot(
       from: low,
       through: high + 1n,
       ...(opening.shards.length > 0 && { wants: compileShards(opening.shards) }),
+      pass: opening.pass,
       signal,
       lease,
       memory,
@@ -115,6 +117,9 @@ export async function* serveSnapshot(
       if (request.isLast)
         yield* withKeepalives(snapshot.respond(request, windows.splice(0)), deps.clock);
     }
+  } catch (error) {
+    if (!(error instanceof TooManyStreams)) throw error;
+    yield { tooManyStreams: error.streams, isLast: true };
   } finally {
     lease.end();
     memory.close();
@@ -152,7 +157,8 @@ class Snapshot {
     for (; first + summariesPerMessage < copies.length; first += summariesPerMessage)
       yield { summaries: encodeSummaries(copies.slice(first, first + summariesPerMessage)) };
     const status = getStatus?.();
-    const chunks = uploaded?.list(this.#scan.select) ?? [];
+    const { select } = this.#scan;
+    const chunks = filterPass(uploaded?.list(select) ?? [], select.pass, (chunk) => chunk);
     const chunksPerMessage = Math.floor(MESSAGE_BYTES / FLUSHED_BYTES);
     while (chunks.length > chunksPerMessage)
       yield { flushed: encodeFlushed(chunks.splice(-chunksPerMessage)) };
@@ -281,7 +287,8 @@ class Snapshot {
   async *#aggregate(work: Uint8Array, windows: readonly StreamWindow[]): AsyncGenerator<Response> {
     const { select, opening } = this.#scan;
     const { limits, partialResults: region } = this.#deps;
-    const scope = JSON.stringify(["pushdown", select.tenant, opening.shards]);
+    const { shards, pass } = opening;
+    const scope = JSON.stringify(["pushdown", select.tenant, shards, pass?.index, pass?.count]);
     const result = await aggregateWindows(work, windows, {
       ...this.#deps,
       streams: this.#streams,

@@ -1,0 +1,28 @@
+/** Assigns streams to the passes of a scan that cannot list them all at once. */
+import type { StreamId } from "../../model/block.ts";
+import { TooManyStreams } from "../../model/errors.ts";
+import type { StreamPass } from "../../ports/log-source.ts";
+import { hashLabels } from "./stream-interner.ts";
+
+const HASH = new BigUint64Array(1);
+const HASH_HALVES = new Uint32Array(HASH.buffer);
+
+/** Returns the items whose streams belong to the pass. Without a pass, all do. */
+export function filterPass<T>(
+  items: T[],
+  pass: StreamPass | undefined,
+  getStream: (item: T) => StreamId,
+): T[] {
+  if (pass === undefined || pass.count <= 1) return items;
+  return items.filter((item) => {
+    HASH[0] = hashLabels(getStream(item));
+    // Shards divide the high half, so the passes of one shard are even too.
+    return HASH_HALVES[0]! % pass.count === pass.index;
+  });
+}
+
+/** Throws TooManyStreams if the pass must be divided. */
+export function checkPassSize(streams: number, pass: StreamPass | undefined): void {
+  if (pass !== undefined && pass.maxStreams > 0 && streams > pass.maxStreams)
+    throw new TooManyStreams(streams);
+}

@@ -1,0 +1,112 @@
+/** Compares queries that read their streams in passes with those that read them all at once. */
+import assert from "node:assert/strict";
+import { afterEach, test } from "node:test";
+import { Random } from "../../../lib/bytes/random.ts";
+import { portableSearch } from "../../../lib/bytes/search.ts";
+import { MemoryBudget } from "../../../lib/concurrency/memory-budget.ts";
+import { fingerprint } from "../../../lib/labels/fingerprint.ts";
+import { createLabels } from "../../../lib/labels/labels.ts";
+import { filterPass } from "../../../lib/labels/stream-pass.ts";
+import { configureFastPaths, takeFastPathUses } from "../../../model/fast-paths.ts";
+import { SINGLE_TENANT } from "../../../model/tenant.ts";
+import { NS_PER_SECOND } from "../../../model/time.ts";
+import { NOOP_METER } from "../../../ports/meter.ts";
+import type { QueryRequest } from "../../../ports/query-service.ts";
+import { TestIngesters } from "../../../server/grpc/testing/ingesters.ts";
+import { Querier } from "../querier.ts";
+import { toPushedStream } from "../scan/memory-scanner.ts";
+import { QueryMemory } from "./query-memory.ts";
+
+const NOW = 1_700_000_000_000_000_000n;
+const START = NOW - 60n * NS_PER_SECOND;
+const { signal } = new AbortController();
+
+afterEach(() => configureFastPaths(""));
+
+/** Timestamps are whole seconds, so that many streams tie at a query's limit. */
+async function setUp({ streams, queryBytes }: { streams: number; queryBytes: number }) {
+  const ingesters = new TestIngesters(3, { now: NOW });
+  const { clock, limits, source } = ingesters;
+  Object.assign(limits, { maxGlobalStreamsPerUser: 0 });
+  const random = new Random(streams);
+  const pushed = Array.from({ length: streams }, (_, pod) => {
+    const file = `/var/log/pods/${"x".repeat(300)}/${pod}.log`;
+    const labels = createLabels({ app: "x", file, tier: `${pod % 3}` });
+    const entries = [10, 30, 50].map((second) => ({
+      time: START + BigInt(second + random.int(0, 5)) * NS_PER_SECOND,
+      line: `ms=${random.int(0, 1e9)} user=u${random.int(0, 7)}`,
+      metadata: [],
+    }));
+    return toPushedStream(labels, entries);
+  });
+  for (const { ingester } of ingesters.members)
+    for (let first = 0; first < streams; first += 500)
+      await ingester.push(SINGLE_TENANT, pushed.slice(first, first + 500));
+  const budget = new MemoryBudget(queryBytes);
+  const memory = new QueryMemory({
+    pool: budget.holder("queries"),
+    process: { limit: Infinity, used: () => 0, collect() {} },
+    clock,
+    meter: NOOP_METER,
+    waitMs: 1000,
+  });
+  const deps = { clock, search: portableSearch, limits: { forTenant: () => limits }, memory };
+  const querier = new Querier({ ...deps, sources: [source] });
+  const run = async (query: string, options = {}) => {
+    const range = { start: START, end: NOW, stepMs: 20_000, interval: 0n };
+    const request = {
+      kind: "range",
+      query,
+      ...range,
+      limit: 25,
+      direction: "backward",
+      ...options,
+    };
+    return (await querier.prepare([SINGLE_TENANT], request as QueryRequest).run(signal)).result;
+  };
+  return { run, budget };
+}
+
+test("passes give the results of a single scan, also where lines tie at the limit", async () => {
+  const { run, budget } = await setUp({ streams: 90, queryBytes: 64 << 20 });
+  for (const query of [
+    '{app="x"}',
+    '{app="x"} |= "u3"',
+    '{app="x"} | logfmt | sort by ms | first 5',
+    'sum by (tier) (count_over_time({app="x"} [20s]))',
+    'quantile_over_time(0.5, {app="x"} | logfmt | unwrap ms [20s]) by (user)',
+    'count(bytes_over_time({app="x"} [20s]))',
+  ]) {
+    for (const direction of ["backward", "forward"]) {
+      configureFastPaths("streamPasses=off");
+      const expected = await run(query, { direction });
+      configureFastPaths("streamPasses.memoryFraction=0,streamPasses.minStreams=20");
+      takeFastPathUses();
+      assert.deepEqual(await run(query, { direction }), expected, `${direction} ${query}`);
+      assert.ok(takeFastPathUses().streamPasses! > 0, query);
+    }
+  }
+  assert.deepEqual(budget.heldByTasks(), {});
+});
+
+test("a query succeeds although the list of its streams does not fit into memory", async () => {
+  const { run } = await setUp({ streams: 2500, queryBytes: 4 << 20 });
+  const query = 'sum(count_over_time({app="x"} [60s]))';
+  const wholeRange = { start: NOW };
+  configureFastPaths("streamPasses=off");
+  await assert.rejects(run(query, wholeRange), /holds too much in memory/);
+  configureFastPaths("streamPasses.minStreams=1");
+  const result = await run(query, wholeRange);
+  assert.deepEqual(result.kind === "matrix" && [...result.series[0]!.values], [7500]);
+});
+
+test("a stream is in one pass, whether or not its source has mapped its fingerprint", () => {
+  for (let pod = 0; pod < 50; pod++) {
+    const labels = createLabels({ pod: `${pod}` });
+    const copies = [fingerprint(labels), 1n, 2n].map((value) => ({ labels, fingerprint: value }));
+    const sizes = [0, 1, 2].map(
+      (index) => filterPass(copies, { index, count: 3, maxStreams: 0 }, (stream) => stream).length,
+    );
+    assert.deepEqual(sizes.sort(), [0, 0, 3]);
+  }
+});
