@@ -2,9 +2,12 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { decodeProto } from "../../../core/ingest/codec/decode-proto.ts";
 import { snappyDecodeBlock } from "../../../core/lib/compress/snappy.ts";
+import { sum } from "../../harness/statistics.ts";
 import { createClusterPlan } from "./cluster-plan.ts";
 import { createLivePlan } from "./live-plan.ts";
+import { NODES, NodeAgents, sampleServices } from "./node-agents.ts";
 import { drawQueries } from "./queries.ts";
 import { type Column, digestResponse, findProblems, formatTable } from "./report.ts";
 import { formatSummary } from "./summary.ts";
@@ -115,4 +118,18 @@ test("the cluster's summary divides by Loki's cluster or by one process", () => 
     "| recent queries, × Loki's cluster | 0.25 | – |",
     "| PUT requests, × one process | 1.50 | – |",
   ]);
+});
+
+test("the node agents count the lines that they send, at the requested rate", () => {
+  const samples = sampleServices(new Workload({ seed: 4, lines: 2000, days: 1 }));
+  const agents = new NodeAgents(samples, { seed: 4, streams: 500, gbPerDay: 1, podSeconds: 60 }, 0);
+  const streams = [30, 30, 30, 1].flatMap((seconds) =>
+    Array.from({ length: NODES }, () => agents.nextBatch(seconds).bodies)
+      .flat()
+      .flatMap((body) => decodeProto(snappyDecodeBlock(body, 1 << 24))),
+  );
+  assert.equal(agents.elapsedSeconds, 91);
+  assert.equal(sum(streams.map(({ rows }) => rows.rows)), sum([...agents.linesByService.values()]));
+  assert.equal(new Set(streams.map(({ labelText }) => labelText)).size, agents.streams);
+  assert.ok(Math.abs(agents.bytes / ((91 * 1e9) / 86_400) - 1) < 0.25, `${agents.bytes} bytes`);
 });

@@ -93,6 +93,7 @@ production: the small pushes of 50 nodes, a dashboard, a kill and a flush
   --gb N           gigabytes a day; default: 100
   --minutes N      minutes to load; default: 6
   --speed N        load them N times as fast as real time; default: 3
+  --batch N        seconds of lines in each push while loading; default: 1
   --limit MIB      the memory limit, at which the server is killed
   --roles          the reference roles under their limits; not VictoriaLogs`;
 
@@ -108,6 +109,7 @@ const options = {
   gb: stringOption,
   minutes: stringOption,
   speed: stringOption,
+  batch: stringOption,
   limit: stringOption,
   roles: booleanOption,
   loki: stringOption,
@@ -236,6 +238,7 @@ async function* runProduction(folder: string): AsyncGenerator<Column> {
     gbPerDay: integerFlag("gb", 100, 10_000),
     minutes: integerFlag("minutes", 6, 1440),
     speed: integerFlag("speed", 3, 1000),
+    batchSeconds: integerFlag("batch", 1, 600),
     limitMib: flags.limit === undefined ? undefined : integerFlag("limit", 1, 1e6),
     hasRoles: flags.roles,
   });

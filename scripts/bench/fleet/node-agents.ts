@@ -71,6 +71,8 @@ export class NodeAgents {
   readonly linesByService = new Map<string, number>();
   bytes = 0;
   streams = 0;
+  /** The seconds for which all nodes have pushed. */
+  elapsedSeconds = 0;
   /** The IDs of a recent line. */
   requestId = "";
   traceId = "";
@@ -78,7 +80,8 @@ export class NodeAgents {
   readonly #startSeconds: number;
   readonly #random: CorpusRandom;
   readonly #containersByNode: Container[][];
-  #pushes = 0;
+  #nextNode = 0;
+  #batchSeconds = 1;
 
   constructor(samples: readonly ServiceSample[], size: FleetSize, startSeconds: number) {
     this.#size = size;
@@ -106,25 +109,32 @@ export class NodeAgents {
     this.#containersByNode = [...byNode.values()];
   }
 
-  /** The seconds for which all nodes have pushed. */
-  get elapsedSeconds(): number {
-    return Math.floor(this.#pushes / NODES);
+  /** The seconds for which any node has pushed. */
+  get startedSeconds(): number {
+    return this.elapsedSeconds + (this.#nextNode > 0 ? this.#batchSeconds : 0);
   }
 
-  /** Returns the next node's batch for one second. It is empty if that node had no lines. */
-  nextBatch(): { node: number; bodies: PushBody[] } {
-    const node = this.#pushes % NODES;
+  /**
+   * Returns the next node's batch, which is empty if it had no lines. A new length applies from the
+   * first node on.
+   */
+  nextBatch(seconds: number): { node: number; bodies: PushBody[] } {
+    const node = this.#nextNode;
+    if (node === 0) this.#batchSeconds = seconds;
     const bodies = [...encodePushes(this.#generateEntries(node, this.elapsedSeconds))];
-    this.#pushes++;
+    this.#nextNode = (node + 1) % NODES;
+    if (this.#nextNode === 0) this.elapsedSeconds += this.#batchSeconds;
     return { node, bodies };
   }
 
   *#generateEntries(node: number, second: number): Generator<Entry> {
     const random = this.#random;
-    const seconds = this.#startSeconds + second;
-    const timePrefix = new Date(1000 * seconds).toISOString().slice(0, -4);
+    const firstSeconds = this.#startSeconds + second;
+    const timePrefixes = Array.from({ length: this.#batchSeconds }, (_, offset) =>
+      new Date(1000 * (firstSeconds + offset)).toISOString().slice(0, -4),
+    );
     for (const container of this.#containersByNode[node] ?? []) {
-      container.dueLines += 2 * container.linesPerSecond * random.next();
+      container.dueLines += 2 * this.#batchSeconds * container.linesPerSecond * random.next();
       const count = Math.floor(container.dueLines);
       if (count === 0) continue;
       container.dueLines -= count;
@@ -133,7 +143,10 @@ export class NodeAgents {
       this.linesByService.set(service.name, (this.linesByService.get(service.name) ?? 0) + count);
       for (let index = 0; index < count; index++) {
         const { parts, hasTrace, bytes } = lines[container.nextLine++ % lines.length]!;
-        const nanos = 1 + Math.floor(((index + random.next()) / count) * 999_999_000);
+        const offset = (this.#batchSeconds * (index + random.next())) / count;
+        const seconds = firstSeconds + Math.floor(offset);
+        const nanos = 1 + Math.floor((offset % 1) * 999_999_000);
+        const timePrefix = timePrefixes[Math.floor(offset)];
         const time = `${timePrefix}${String(Math.floor(nanos / 1e6)).padStart(3, "0")}Z`;
         let line = parts[0]!;
         for (let part = 1; part < parts.length; part += 2) {

@@ -34,6 +34,8 @@ export interface ProductionOptions extends Omit<FleetSize, "podSeconds"> {
   readonly minutes: number;
   /** How many times faster than real time the minutes are loaded. */
   readonly speed: number;
+  /** The seconds of lines in a push while they are loaded. Longer batches load much faster. */
+  readonly batchSeconds: number;
   /** The memory limit of a single process. */
   readonly limitMib: number | undefined;
   /** Whether to run the reference roles under their limits instead. */
@@ -158,7 +160,7 @@ class ProductionRun {
   }
 
   async #load(): Promise<void> {
-    const { minutes, speed } = this.#plan;
+    const { minutes, speed, batchSeconds } = this.#plan;
     const agents = this.#agents;
     const progress = setInterval(() => {
       this.#report(`${Math.floor(agents.elapsedSeconds / 60)} of ${minutes} minutes loaded`);
@@ -166,7 +168,7 @@ class ProductionRun {
     }, PROGRESS_INTERVAL_MS);
     try {
       const load = await this.#time(() =>
-        this.#push(speed, () => agents.elapsedSeconds < 60 * minutes),
+        this.#push(speed, batchSeconds, () => agents.elapsedSeconds < 60 * minutes),
       );
       this.rows["loaded GB"] = agents.bytes / 1e9;
       this.rows.streams = agents.streams;
@@ -189,7 +191,7 @@ class ProductionRun {
   }
 
   /** An agent has one batch in flight, so a slow server holds the fleet up. Returns the latencies. */
-  async #push(speed: number, goesOn: () => boolean): Promise<number[]> {
+  async #push(speed: number, batchSeconds: number, goesOn: () => boolean): Promise<number[]> {
     const latencies: number[] = [];
     const inFlight: Promise<void>[] = [];
     const send = async (bodies: readonly Uint8Array<ArrayBuffer>[]) => {
@@ -197,9 +199,9 @@ class ProductionRun {
       for (const body of bodies) await post(this.#server.pushUrl, body);
       if (bodies.length > 0) latencies.push(performance.now() - startMs);
     };
-    for (let dueMs = performance.now(); goesOn(); dueMs += 1000 / NODES / speed) {
+    for (let dueMs = performance.now(); goesOn(); dueMs += (1000 * batchSeconds) / NODES / speed) {
       if (dueMs > performance.now()) await Bun.sleep(dueMs - performance.now());
-      const { node, bodies } = this.#agents.nextBatch();
+      const { node, bodies } = this.#agents.nextBatch(batchSeconds);
       await inFlight[node];
       inFlight[node] = send(bodies);
       // The node's next batch, or the end of the loop, throws its error.
@@ -212,7 +214,7 @@ class ProductionRun {
   async #runDashboard(): Promise<void> {
     this.#report("opening the dashboard");
     const roundsMs: number[] = [];
-    const pushing = this.#push(1, () => roundsMs.length <= REFRESHES);
+    const pushing = this.#push(1, 1, () => roundsMs.length <= REFRESHES);
     pushing.catch(() => {});
     while (roundsMs.length <= REFRESHES) {
       if (roundsMs.length > 0) await Bun.sleep(Math.max(0, REFRESH_INTERVAL_MS - roundsMs.at(-1)!));
@@ -246,7 +248,7 @@ class ProductionRun {
 
   /** Sends a query on the last hour. */
   async #send(query: Query): Promise<QueryMeasurement> {
-    const endSeconds = this.#startSeconds + this.#agents.elapsedSeconds + 1;
+    const endSeconds = this.#startSeconds + this.#agents.startedSeconds;
     return this.#inspect(await sendQuery(this.#server, moveToWindow(query, LAST_HOUR, endSeconds)));
   }
 
@@ -259,7 +261,7 @@ class ProductionRun {
   /** Compares the lines of each service with those that were acknowledged. */
   async #countLines(title: string): Promise<void> {
     const start = this.#startSeconds - 1;
-    const end = this.#startSeconds + this.#agents.elapsedSeconds + 2;
+    const end = this.#startSeconds + this.#agents.startedSeconds + 1;
     const response = await sendQuery(this.#server, {
       family: title,
       logql: `sum by (service_name) (count_over_time(${ALL_STREAMS}[${end - start}s]))`,
