@@ -173,6 +173,41 @@ test("stored lines are spread over the queriers, and a dead or slow one changes 
   }
 });
 
+test("a ranking counts the lines of a failed querier's share, and those of every pass", async () => {
+  const pods = new Pods({ "storage_config.index_segments": true });
+  pods.formatLine = (number) => `line=${number} user=u${number % 7 < 4 ? 0 : number % 7}`;
+  for (const member of pods.members) member.budgetBytes = AMPLE_BUDGET_BYTES;
+  await pods.start();
+  await pods.push(700, (line) => line % 30);
+  await pods.flush();
+  await pods.wait(30_000);
+  await pods.replaceAll();
+  const rank = async (member: SimMember) => {
+    const query = 'topk(1, sum by (user) (count_over_time({app="x"} | logfmt [2h])))';
+    const time = pods.cluster.clock.now();
+    const request = { kind: "instant", query, time, limit: 1, direction: "backward" } as const;
+    const prepared = member.running!.server.querier!.prepare([SINGLE_TENANT], request);
+    const { result } = await pods.run(prepared.run(new AbortController().signal));
+    return (
+      result.kind === "vector" && result.samples.map(({ labels, value }) => `${labels} ${value}`)
+    );
+  };
+  configureFastPaths("spread.minBytes=0,paneReuse=off");
+  takeFastPathUses();
+  for (const member of pods.members) {
+    const others = pods.members.filter((other) => other !== member);
+    for (const other of others) other.unreadable = "chunks";
+    for (const other of others) other.delayMs = 3000;
+    assert.deepEqual(await rank(member), ["user,u0 400"], `shares of ${member.name}`);
+    for (const other of others) Object.assign(other, { unreadable: undefined, delayMs: 0 });
+    await pods.wait(65_000);
+  }
+  assert.ok(takeFastPathUses().spread! > 0);
+  configureFastPaths("streamPasses.memoryFraction=0,streamPasses.minStreams=10,paneReuse=off");
+  assert.deepEqual(await rank(pods.members[0]!), ["user,u0 400"], "passes");
+  assert.ok(takeFastPathUses().streamPasses! > 0);
+});
+
 test("a querier caches no share that it could not read", async () => {
   for (const hasSegments of [false, true]) {
     const pods = await new Pods({ "storage_config.index_segments": hasSegments }).start();

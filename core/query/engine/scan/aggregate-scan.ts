@@ -36,6 +36,7 @@ import {
 } from "../operators/partial-aggregate.ts";
 import type { LeafRun } from "../operators/range/leaf.ts";
 import type { MetricScan } from "../plan/physical.ts";
+import { withoutRanking } from "../plan/ranking.ts";
 import { createBudget } from "../runtime/budget.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import { splitOffDirectRuns } from "./direct-runs.ts";
@@ -183,21 +184,35 @@ async function scanSpans(
 }
 
 /** Scans another querier's share into leaves of its own, because that querier may yet be first. */
-async function scanShare(
+function scanShare(
   share: readonly SpansInOrder[],
-  plan: MetricScan,
+  whole: MetricScan,
   parent: ScanContext,
   { spread: _spread, ...options }: AggregateOptions,
 ): Promise<PartialResult> {
-  const context = { ...parent, stats: newScanStats(), memory: parent.memory.child() };
-  try {
-    const leaves = createLeafRuns(plan, createBudget(options.maxMemoryBytes, context.memory));
+  const own = { ...parent, stats: newScanStats() };
+  return aggregatePart(whole, own, options.maxMemoryBytes, (plan, leaves, context) => {
     const index = createIndexScan(plan, leaves, context, options);
-    await scanSpans(share, plan, leaves, context, options, index);
-    return packResult(plan, leaves, context.stats);
-  } finally {
-    context.memory.close();
-  }
+    return scanSpans(share, plan, leaves, context, options, index);
+  });
+}
+
+/**
+ * Has `scan` fill new leaves with a part of the data, and returns their state. It gets the plan
+ * without a ranking, whose counts are no part of that state.
+ */
+export function aggregatePart(
+  whole: MetricScan,
+  parent: ScanContext,
+  maxMemoryBytes: number,
+  scan: (plan: MetricScan, leaves: readonly LeafRun[], context: ScanContext) => Promise<void>,
+): Promise<PartialResult> {
+  const plan = { ...whole, consumers: whole.consumers.map(withoutRanking) };
+  return parent.memory.child().use(async (memory) => {
+    const leaves = createLeafRuns(plan, createBudget(maxMemoryBytes, memory));
+    await scan(plan, leaves, { ...parent, memory });
+    return packResult(plan, leaves, parent.stats);
+  });
 }
 
 /**

@@ -23,21 +23,15 @@ import type {
 import { FilterTaskBatcher } from "../exchange/filter-tasks.ts";
 import { inlineExchange } from "../exchange/run-task.ts";
 import { TASK_BYTES, type TaskWorkers } from "../exchange/tasks.ts";
-import {
-  createLeafRuns,
-  mergeResult,
-  type PartialResult,
-  packResult,
-} from "../operators/partial-aggregate.ts";
+import { mergeResult, type PartialResult } from "../operators/partial-aggregate.ts";
 import type { LeafRun } from "../operators/range/leaf.ts";
 import { getDistributableStages } from "../plan/distribution.ts";
 import { encodeMessage } from "../plan/message.ts";
 import type { MetricScan } from "../plan/physical.ts";
 import { hasReusablePanes } from "../plan/reusable-panes.ts";
-import { createBudget } from "../runtime/budget.ts";
 import type { ScanContext, Scanner, ScanRequest } from "../runtime/context.ts";
 import { readInPasses } from "../runtime/stream-passes.ts";
-import { type AggregateOptions, aggregateSources } from "./aggregate-scan.ts";
+import { type AggregateOptions, aggregatePart, aggregateSources } from "./aggregate-scan.ts";
 import { getDirectRunLimits } from "./direct-runs.ts";
 import { mayExtract } from "./extracted-scan.ts";
 import { createIdFilter } from "./id-filter.ts";
@@ -159,13 +153,13 @@ export class SourceScanner implements Scanner {
   ): AsyncGenerator<PartialResult> {
     const { cache, maxMemoryBytes = 0 } = this.#options;
     if (pass.count === 1) return await this.#aggregatePass(plan, leaves, context, pass, cache);
-    yield await context.memory.child().use(async (memory) => {
-      // The cache stores the state of the leaves, so each pass needs its own.
-      const ownLeaves = createLeafRuns(plan, createBudget(maxMemoryBytes, memory));
-      const ownCache = cache && { ...cache, scope: `${cache.scope} ${pass.index}/${pass.count}` };
-      await this.#aggregatePass(plan, ownLeaves, { ...context, memory }, pass, ownCache);
-      return packResult(plan, ownLeaves, newScanStats());
-    });
+    // The cache stores the state of the leaves, so each pass needs its own.
+    const ownCache = cache && { ...cache, scope: `${cache.scope} ${pass.index}/${pass.count}` };
+    const result = await aggregatePart(plan, context, maxMemoryBytes, (...part) =>
+      this.#aggregatePass(...part, pass, ownCache),
+    );
+    // The pass has already added to the query's statistics.
+    yield { ...result, stats: newScanStats() };
   }
 
   async #aggregatePass(

@@ -18,6 +18,8 @@ export class Pods {
   readonly members: readonly SimMember[];
   /** The pushed lines in time order. */
   readonly lines: string[] = [];
+  /** Returns the text of the line with this number. */
+  formatLine = (number: number) => `line${number};`;
   readonly #startMs: number;
   #lastMs: number;
 
@@ -63,10 +65,10 @@ export class Pods {
   ): Promise<void> {
     const streams = Array.from({ length: count }, () => {
       const number = this.lines.length;
-      this.lines.push(`line${number};`);
+      this.lines.push(this.formatLine(number));
       this.#lastMs += 1000;
       const stream = { app: "x", stream: `${pickStream(number)}` };
-      return { stream, values: [[`${msToNs(this.#lastMs)}`, `line${number};`]] };
+      return { stream, values: [[`${msToNs(this.#lastMs)}`, this.lines[number]]] };
     });
     const bytes = utf8(JSON.stringify({ streams }));
     const body = { bytes, contentType: "application/json", contentEncoding: "" };
