@@ -382,7 +382,7 @@ export class Querier implements QueryService {
       stats: newScanStats(),
       signal: timeLimit.signal,
       memory,
-      passPermits: this.#deps.memory?.passPermits,
+      listPermits: this.#deps.memory?.listPermits,
     };
     return { timeLimit, context };
   }

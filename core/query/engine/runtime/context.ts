@@ -4,7 +4,6 @@
  */
 
 import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
-import type { Semaphore } from "../../../lib/concurrency/semaphore.ts";
 import type { StreamBlock, StreamId } from "../../../model/block.ts";
 import type { Matcher } from "../../../model/matcher.ts";
 import type { ReadLease } from "../../../model/read-lease.ts";
@@ -15,6 +14,7 @@ import type { Span, StreamPass } from "../../../ports/log-source.ts";
 import type { Direction } from "../../../ports/query-service.ts";
 import type { LeafRun } from "../operators/range/leaf.ts";
 import type { LogConsumer, MetricScan } from "../plan/physical.ts";
+import type { ListPermits } from "./stream-passes.ts";
 
 export interface ScanContext {
   readonly search: ByteSearch;
@@ -32,8 +32,8 @@ export interface ScanContext {
   readonly bypassesCache?: boolean;
   /** A scan that lists more bytes of lines fails with status 412, before it reads any. */
   readonly maxBytes?: number | undefined;
-  /** Lets the passes of scans over very many streams take turns, so that each fits into memory. */
-  readonly passPermits?: Semaphore | undefined;
+  /** Lets scans over many streams take turns, so that their lists fit into memory. */
+  readonly listPermits?: ListPermits | undefined;
 }
 
 export type PipelineContext = Pick<ScanContext, "search" | "clock" | "signal">;

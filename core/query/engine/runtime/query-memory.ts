@@ -19,6 +19,7 @@ import { LimitExceeded, MemoryExhausted } from "../../../model/errors.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Meter } from "../../../ports/meter.ts";
 import type { ProcessMemory } from "../../../ports/process-memory.ts";
+import { ListPermits } from "./stream-passes.ts";
 
 export interface QueryMemoryDeps {
   readonly pool: MemoryHolder;
@@ -79,8 +80,7 @@ export class QueryMemory {
    * other of memory.
    */
   readonly permits: Semaphore;
-  /** A pass over many streams may take a quarter of the pool, and two leave room for small queries. */
-  readonly passPermits = new Semaphore(2);
+  readonly listPermits = new ListPermits();
   readonly #deps: QueryMemoryDeps;
   /**
    * Restarted queries take turns through this lock. The query that holds it has priority in the

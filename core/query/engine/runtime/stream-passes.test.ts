@@ -13,9 +13,11 @@ import { NS_PER_SECOND } from "../../../model/time.ts";
 import { NOOP_METER } from "../../../ports/meter.ts";
 import type { QueryRequest } from "../../../ports/query-service.ts";
 import { TestIngesters } from "../../../server/grpc/testing/ingesters.ts";
+import { settle } from "../../../sim/clock.ts";
 import { Querier } from "../querier.ts";
 import { toPushedStream } from "../scan/memory-scanner.ts";
 import { QueryMemory } from "./query-memory.ts";
+import { ListPermits } from "./stream-passes.ts";
 
 const NOW = 1_700_000_000_000_000_000n;
 const START = NOW - 60n * NS_PER_SECOND;
@@ -64,7 +66,7 @@ async function setUp({ streams, queryBytes }: { streams: number; queryBytes: num
     };
     return (await querier.prepare([SINGLE_TENANT], request as QueryRequest).run(signal)).result;
   };
-  return { run, budget };
+  return { run, budget, source };
 }
 
 test("passes give the results of a single scan, also where lines tie at the limit", async () => {
@@ -109,4 +111,34 @@ test("a stream is in one pass, whether or not its source has mapped its fingerpr
     );
     assert.deepEqual(sizes.sort(), [0, 0, 3]);
   }
+});
+
+test("concurrent queries over many streams take turns, and none runs out of memory", async () => {
+  const { run, budget, source } = await setUp({ streams: 600, queryBytes: 8 << 20 });
+  configureFastPaths("streamPasses.minStreams=1");
+  const failures = new Set<string>();
+  const streams = source.streams.bind(source);
+  source.streams = (...args) =>
+    streams(...args).catch((error) => {
+      failures.add(error.name);
+      throw error;
+    });
+  const query = 'sum(count_over_time({app="x"} [60s]))';
+  const results = await Promise.all(Array.from({ length: 12 }, () => run(query, { start: NOW })));
+  for (const result of results)
+    assert.deepEqual(result.kind === "matrix" && [...result.series[0]!.values], [1800]);
+  assert.deepEqual([...failures], ["TooManyStreams"]);
+  assert.deepEqual(budget.heldByTasks(), {});
+});
+
+test("a scan that is cancelled while it waits returns the permits that it has", async () => {
+  const permits = new ListPermits();
+  const release = await permits.acquire(12, signal);
+  const waiting = new AbortController();
+  const cancelled = permits.acquire(8, waiting.signal);
+  await settle();
+  waiting.abort(new Error("cancelled"));
+  await assert.rejects(cancelled, /cancelled/);
+  release();
+  assert.equal(typeof (await permits.acquire(16, signal)), "function");
 });

@@ -2,11 +2,16 @@
  * Bounds the memory of a scan over very many streams. Its list of streams and chunks takes far more
  * than its result, so it reads them in passes, each with a part of the streams. All sources agree on a
  * stream's pass, so duplicates are still found.
+ *
+ * A scan first tries to list few streams. If a source reports more, it waits until their list fits
+ * beside those of other scans. Running out of memory later would waste the work of all sources.
  */
+
+import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
+import { Semaphore } from "../../../lib/concurrency/semaphore.ts";
 import { TooManyStreams } from "../../../model/errors.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import type { StreamPass } from "../../../ports/log-source.ts";
-import type { ScanContext } from "./context.ts";
 
 /** The labels of a stream from another process, with a few chunks and their scan state. */
 const LISTED_STREAM_BYTES = 2500;
@@ -15,33 +20,73 @@ const MARGIN = 1.2;
 /** Beyond this many passes, the streams share their hash, and dividing them further is useless. */
 const MAX_PASSES = 1 << 12;
 
+/** A scan with up to this fraction of a full pass needs no permit. Two full passes may run at once. */
+const PERMITS_PER_PASS = 8;
+
+interface PassContext {
+  readonly memory: MemoryReservation;
+  readonly signal?: AbortSignal | undefined;
+  readonly listPermits?: ListPermits | undefined;
+}
+
+export class ListPermits {
+  readonly #permits = new Semaphore(2 * PERMITS_PER_PASS);
+  /** Scans that took their permits in turns could each end up with too few. */
+  readonly #lock = new Semaphore(1);
+
+  /** Returns the function that releases them. */
+  acquire(count: number, signal: AbortSignal | undefined): Promise<() => void> {
+    return this.#lock.run(async () => {
+      const held: (() => void)[] = [];
+      const releaseAll = () => {
+        for (const release of held) release();
+      };
+      try {
+        while (held.length < count) held.push(await this.#permits.acquire(signal));
+      } catch (error) {
+        releaseAll();
+        throw error;
+      }
+      return releaseAll;
+    }, signal);
+  }
+}
+
 /**
  * Yields what `read` yields for each pass. Usually one has all streams, and its `count` is 1. `read`
  * must list its streams before it has any effect, because a source may refuse the pass.
  */
 export async function* readInPasses<T>(
   read: (pass: StreamPass) => AsyncIterable<T>,
-  context: ScanContext,
+  context: PassContext,
 ): AsyncGenerator<T> {
-  const pending: StreamPass[] = [{ index: 0, count: 1, maxStreams: chooseMaxStreams(context) }];
-  for (let pass = pending.pop(); pass !== undefined; pass = pending.pop()) {
-    const release = pass.count > 1 ? await context.passPermits?.acquire(context.signal) : undefined;
+  const maxStreams = chooseMaxStreams(context);
+  const { minStreams } = FAST_PATHS.streamPasses.thresholds;
+  const fewStreams = maxStreams && Math.max(minStreams, Math.ceil(maxStreams / PERMITS_PER_PASS));
+  const pending = [{ pass: { index: 0, count: 1, maxStreams: fewStreams }, permits: 0 }];
+  for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
+    const { pass, permits } = next;
+    const release = permits > 0 && (await context.listPermits?.acquire(permits, context.signal));
     try {
       yield* read(pass);
     } catch (error) {
       if (!(error instanceof TooManyStreams)) throw error;
       FAST_PATHS.streamPasses.uses++;
-      const count = pass.count * Math.ceil((MARGIN * error.streams) / pass.maxStreams);
-      const maxStreams = count < MAX_PASSES ? pass.maxStreams : 0;
+      const fullPasses = (MARGIN * error.streams) / maxStreams;
+      const parts = Math.ceil(fullPasses);
+      const count = pass.count * parts;
+      const part = { count, maxStreams: count < MAX_PASSES ? maxStreams : 0 };
+      const permits = Math.ceil((PERMITS_PER_PASS * fullPasses) / parts);
       for (let index = pass.index; index < count; index += pass.count)
-        pending.push({ index, count, maxStreams });
+        pending.push({ pass: { ...part, index }, permits });
     } finally {
-      release?.();
+      if (release) release();
     }
   }
 }
 
-function chooseMaxStreams({ memory }: ScanContext): number {
+/** Returns 0 if there is no limit. */
+function chooseMaxStreams({ memory }: PassContext): number {
   const { isEnabled, thresholds } = FAST_PATHS.streamPasses;
   // The holder's maximum is constant, so a repeated query has the same passes and finds their cache.
   const fitting = (thresholds.memoryFraction * memory.holder.maxBytes) / LISTED_STREAM_BYTES;
