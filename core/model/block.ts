@@ -84,6 +84,8 @@ export interface StreamId {
   cachedNumber?: number;
   /** Set if the stream outlives queries, and its labels already count against the memory budget. */
   readonly ownsLabels?: boolean;
+  /** Set if `labels` is parsed from this canonical text on first use. The stream has no other data. */
+  readonly deferredText?: string;
 }
 
 /** A single log entry, used where there are few: tail, ingest, tests, replay. */

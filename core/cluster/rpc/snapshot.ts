@@ -68,6 +68,8 @@ const STREAMS = message({
   numbers: [2, bytes],
   /** One for each chunk, if they were requested. */
   digests: [3, repeated(bytes)],
+  /** The hash of each stream's labels. */
+  hashes: [4, bytes],
 });
 
 /** Set if a page is incomplete. It then has exactly the lines that come before this timestamp. */
@@ -176,6 +178,7 @@ export interface ChunkDescription {
 export interface StreamDescription {
   readonly position: number;
   readonly labels: string;
+  readonly hash: bigint | undefined;
   readonly chunks: readonly ChunkDescription[];
 }
 
@@ -197,14 +200,16 @@ export function encodeStreams(streams: readonly StreamDescription[]): MessageIni
     labels: streams.map(({ labels }) => labels).join("\n"),
     numbers: new Uint8Array(new Float64Array(numbers).buffer),
     digests: allDigests,
+    hashes: new Uint8Array(BigUint64Array.from(streams, ({ hash }) => hash!).buffer),
   };
 }
 
 export function decodeStreams(encoded: MessageOf<typeof STREAMS>): StreamDescription[] {
   const numbers = new Float64Array(copyRecords(encoded.numbers, 8));
+  const hashes = new BigUint64Array(copyRecords(encoded.hashes, 8));
   let offset = 0;
   let chunkCount = 0;
-  return encoded.labels.split("\n").map((labels) => {
+  return encoded.labels.split("\n").map((labels, index) => {
     const position = numbers[offset++]!;
     const end = offset + 1 + NUMBERS_PER_CHUNK * numbers[offset++]!;
     if (!(end <= numbers.length)) throw new Corrupt("a list of streams is cut short");
@@ -223,7 +228,7 @@ export function decodeStreams(encoded: MessageOf<typeof STREAMS>): StreamDescrip
         digests: encoded.digests[chunkCount++],
       });
     }
-    return { position, labels, chunks };
+    return { position, labels, hash: hashes[index], chunks };
   });
 }
 

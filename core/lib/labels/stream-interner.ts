@@ -31,7 +31,8 @@ export class StreamInterner {
    * earlier. It starts at 1, because a cached 0 means that a stream has no number.
    */
   #base = 1;
-  #labels: Labels[] = [];
+  /** The labels of each stream, or the stream itself if they may not be parsed yet. */
+  #labels: (Labels | StreamId)[] = [];
   #fingerprints: bigint[] = [];
   /**
    * Open addressing, at most half full. A slot is a pair: the list index plus one (0 if free), and
@@ -79,21 +80,29 @@ export class StreamInterner {
   }
 
   labelsOf(number: number): Labels {
-    return this.#labels[number]!;
+    const entry = this.#labels[number]!;
+    return "labels" in entry ? entry.labels : entry;
   }
 
-  #findOrAdd({ labels, fingerprint, ownsLabels }: StreamId): number {
+  #hasLabelsOf(number: number, stream: StreamId): boolean {
+    const { deferredText } = this.#labels[number] as Partial<StreamId>;
+    if (deferredText !== undefined && deferredText === stream.deferredText) return true;
+    return labelsEqual(this.labelsOf(number), stream.labels);
+  }
+
+  #findOrAdd(stream: StreamId): number {
+    const { fingerprint, ownsLabels, deferredText } = stream;
     const hash = hashFingerprint(fingerprint);
     const mask = this.#slots.length - 1;
     let slot = (2 * hash) & mask;
     for (; this.#slots[slot] !== 0; slot = (slot + 2) & mask) {
       const number = this.#slots[slot]! - 1;
       if (this.#slots[slot + 1] !== hash || this.#fingerprints[number] !== fingerprint) continue;
-      if (labelsEqual(this.#labels[number]!, labels)) return number;
+      if (this.#hasLabelsOf(number, stream)) return number;
     }
     this.bytes += ENTRY_BYTES + (ownsLabels ? 0 : RETAINED_LABELS_BYTES);
     this.#fingerprints.push(fingerprint);
-    const count = this.#labels.push(labels);
+    const count = this.#labels.push(deferredText === undefined ? stream.labels : stream);
     this.#slots[slot] = count;
     this.#slots[slot + 1] = hash;
     // A slot takes two array elements, so this tests whether the table is more than half full.

@@ -25,7 +25,7 @@ import type { Buckets } from "../../storage/store/objects/buckets.ts";
 import type { IndexedSeries } from "../../storage/tsdb/series-cache.ts";
 import { listLabelNames } from "../engine/restricted-source.ts";
 import { buildIndexRequest, createVolumesCall, printIndexSelector } from "./index-calls.ts";
-import { estimateLabelBytes, StreamCache } from "./stream-cache.ts";
+import { estimateLabelBytes, StreamCache, shouldDeferLabels } from "./stream-cache.ts";
 import { decodeStreamChunks } from "./stream-chunks.ts";
 import { addSums, buildSumsRequest, decodeSizes } from "./volume-sums.ts";
 
@@ -77,7 +77,8 @@ export class IndexGatewaysSource implements LogSource {
       const { labels, tooManyStreams } = response.streams;
       if (tooManyStreams > 0) throw new TooManyStreams(tooManyStreams);
       select.memory?.reserve(labels.reduce((sum, text) => sum + estimateLabelBytes(text), 0));
-      return decodeStreamChunks(response.streams, this.#streamCache).map(withSpans);
+      const defersLabels = shouldDeferLabels(labels.length, select);
+      return decodeStreamChunks(response.streams, this.#streamCache, defersLabels).map(withSpans);
     }
     const streams = new Map((await this.series(select)).map((item) => [item.fingerprint, item]));
     const groups = groupBy(response.refs, ({ fingerprint }) => fingerprint);

@@ -24,7 +24,7 @@ import type { Copy } from "./choose-copies.ts";
 import { findDifferences, type Interval, invertIntervals, sliceDigests } from "./differences.ts";
 import { extendPages } from "./pages.ts";
 import type { Listing, Page, PageRequest } from "./snapshot.ts";
-import type { StreamCache } from "./stream-cache.ts";
+import { deferLabels, type StreamCache, shouldDeferLabels } from "./stream-cache.ts";
 import { clipWindow, coverBlocks, type SizedWindow } from "./windows.ts";
 
 export interface SpanOptions {
@@ -47,11 +47,15 @@ export async function describeCopies(
   groups: readonly (readonly Copy<Listing>[])[],
   { select, clock, streamCache }: SpanOptions,
 ): Promise<DescribedCopy[]> {
-  const toCopy = (copy: Copy<Listing>, { labels, chunks }: StreamDescription): DescribedCopy => ({
+  const defers = shouldDeferLabels(groups.length, select);
+  const toCopy = (
+    copy: Copy<Listing>,
+    { labels, hash, chunks }: StreamDescription,
+  ): DescribedCopy => ({
     listing: copy.listing,
     position: copy.position,
     replacesFirst: copy.replacesFirst,
-    stream: streamCache.fromText(labels),
+    stream: defers && hash !== undefined ? deferLabels(labels, hash) : streamCache.fromText(labels),
     chunks,
     intervals: undefined,
   });

@@ -6,13 +6,39 @@
 import { sharedLabelCache } from "../../ingest/codec/label-cache.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
+import { parseLabels } from "../../lib/labels/parse-labels.ts";
 import { getSharedLabels } from "../../lib/labels/stream-numbers.ts";
 import type { StreamId } from "../../model/block.ts";
+import { FAST_PATHS } from "../../model/fast-paths.ts";
 import type { Labels } from "../../model/labels.ts";
+import type { Select } from "../../ports/log-source.ts";
 
 /** Estimates the memory of received labels: the message, their text, and the parsed stream. */
 export function estimateLabelBytes(text: string): number {
   return 4 * text.length;
+}
+
+/** Whether a list is so long that it would only churn the caches of labels. */
+export function shouldDeferLabels(streams: number, { pass }: Select): boolean {
+  const { isEnabled, thresholds } = FAST_PATHS.streamPasses;
+  return isEnabled && ((pass?.count ?? 1) > 1 || 4 * streams > thresholds.minStreams);
+}
+
+/**
+ * Returns a stream whose labels are parsed on first use. Those of a stream that an ingester
+ * aggregates are seldom used, and parsing them would take most of the querier's time.
+ */
+export function deferLabels(text: string, fingerprint: bigint): StreamId {
+  let labels: Labels | undefined;
+  return {
+    get labels() {
+      labels ??= parseLabels(text);
+      return labels;
+    },
+    fingerprint,
+    deferredText: text,
+    cachedNumber: 0,
+  };
 }
 
 export class StreamCache {

@@ -11,7 +11,7 @@ import { printLabels } from "../../lib/labels/labels.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { IndexedSeries } from "../../storage/tsdb/series-cache.ts";
-import type { StreamCache } from "./stream-cache.ts";
+import { deferLabels, type StreamCache } from "./stream-cache.ts";
 
 type StreamChunks = Pick<MessageOf<typeof STREAM_CHUNKS>, "labels" | "table">;
 
@@ -57,6 +57,7 @@ export function encodeStreamChunks(series: readonly IndexedSeries[]): StreamChun
 export function decodeStreamChunks(
   { labels, table }: StreamChunks,
   streamCache: StreamCache,
+  defersLabels = false,
 ): IndexedSeries[] {
   const view = toDataView(table);
   let end = 0;
@@ -80,6 +81,7 @@ export function decodeStreamChunks(
         entries: view.getUint32(offset + ENTRIES_OFFSET),
       });
     }
+    if (defersLabels) return { stream: deferLabels(text, fingerprint), chunks };
     const stream = streamCache.fromText(text);
     // Keep the stored fingerprint, which differs from the hash of the labels if Loki resolved a
     // collision.

@@ -142,3 +142,22 @@ test("a scan that is cancelled while it waits returns the permits that it has", 
   release();
   assert.equal(typeof (await permits.acquire(16, signal)), "function");
 });
+
+test("the querier reads no labels of the streams that the ingesters aggregate", async () => {
+  const { run, source } = await setUp({ streams: 90, queryBytes: 64 << 20 });
+  configureFastPaths("streamPasses.minStreams=20");
+  let reads = 0;
+  const streams = source.streams.bind(source);
+  source.streams = async (...args) => {
+    const found = await streams(...args);
+    for (const { stream } of found) {
+      const { get } = Object.getOwnPropertyDescriptor(stream, "labels")!;
+      assert.ok(get, "the labels are not deferred");
+      Object.defineProperty(stream, "labels", { get: () => ++reads && get() });
+    }
+    return found;
+  };
+  const result = await run('sum by (tier) (count_over_time({app="x"} [60s]))', { start: NOW });
+  assert.equal(result.kind === "matrix" && result.series.length, 3);
+  assert.equal(reads, 0);
+});

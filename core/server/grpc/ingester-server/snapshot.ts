@@ -27,6 +27,7 @@ import { BufferLease } from "../../../lib/bytes/buffer-pool.ts";
 import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { waitAtMost } from "../../../lib/concurrency/timeout.ts";
+import { hashLabels } from "../../../lib/labels/stream-interner.ts";
 import { filterPass } from "../../../lib/labels/stream-pass.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
@@ -259,7 +260,7 @@ class Snapshot {
         digests: withDigests ? (digests ? encodeDigests(digests) : NO_DIGESTS) : undefined,
       }));
       const labels = copy.stream.labelText;
-      streams.push({ position, labels, chunks });
+      streams.push({ position, labels, hash: hashLabels(copy.stream), chunks });
       bytes += labels.length;
       for (const { digests } of chunks) bytes += CHUNK_OVERHEAD_BYTES + (digests?.length ?? 0);
     }
