@@ -79,9 +79,18 @@ export function findSelectedLabel(text: string): LabelSelection | undefined {
 
 function mayFail(node: Node): boolean {
   if (node.kind !== "action") return node.kind !== "text";
-  const argument = getOnlyArgument(node.pipe);
-  const isLine = argument?.kind === "identifier" && argument.name === "__line__";
-  return !isLine && matchLabelReference(node.pipe) === undefined;
+  return !isLine(node) && matchLabelReference(node.pipe) === undefined;
+}
+
+/** Whether the template is `{{__line__}}`. Throws BadRequest if it is invalid. */
+export function printsLine(text: string): boolean {
+  const nodes = parseTemplate("line", text, hasFunction).get("line")!;
+  return nodes.length === 1 && isLine(nodes[0]!);
+}
+
+function isLine(node: Node): boolean {
+  const argument = node.kind === "action" ? getOnlyArgument(node.pipe) : undefined;
+  return argument?.kind === "identifier" && argument.name === "__line__";
 }
 
 /** Literal text, or the name of a label. */

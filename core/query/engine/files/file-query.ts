@@ -11,7 +11,8 @@ import type { QueryParams } from "../plan/params.ts";
 import { logPlan } from "../plan/plan.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import type { FileStream } from "./file-reader.ts";
-import { createFileScanner, type LineOptions, readsRecords } from "./file-scanner.ts";
+import { createFileScanner, type LineOptions } from "./file-scanner.ts";
+import { readsRecords } from "./record-selector.ts";
 
 interface FileQuery extends LineOptions {
   readonly expr: LogExpr;

@@ -5,14 +5,13 @@
  * large.
  */
 
-import { LINE_LABELS, RECORD_LABEL } from "../../../analysis/logfile/line-labels.ts";
+import { LINE_LABELS } from "../../../analysis/logfile/line-labels.ts";
 import { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
 import { LineTimestamper } from "../../../analysis/logfile/line-timestamper.ts";
 import { joinEvents } from "../../../analysis/logfile/multiline.ts";
 import type { RecordFormat } from "../../../analysis/logfile/records/record.ts";
 import { fromUtf8, utf8Size } from "../../../lib/bytes/text.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
-import { templateTexts } from "../../../logql/stages/template.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { newScanStats } from "../../../model/stats.ts";
@@ -33,7 +32,7 @@ import {
 } from "./file-reader.ts";
 import { ParallelSelector, type SelectWorker } from "./parallel-selector.ts";
 import { createSelectorWithoutJson, mayHaveJson } from "./prefixed-search.ts";
-import { createRecordSelector, type RecordSelector } from "./record-selector.ts";
+import { createRecordSelector, type RecordSelector, readsRecords } from "./record-selector.ts";
 
 /** Controls how a log query reads lines. */
 export interface LineOptions {
@@ -98,11 +97,6 @@ export function createFileScanner(
       }
     },
   };
-}
-
-/** Whether the query parses the fields of records, which the scan must then supply in a label. */
-export function readsRecords({ stages }: LogExpr): boolean {
-  return stages.flatMap(templateTexts).some((template) => template.includes(RECORD_LABEL));
 }
 
 /** How one part of a file is filtered. */

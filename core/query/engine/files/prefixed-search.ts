@@ -3,22 +3,53 @@
  * `| logfmt`. Only a line with a brace can give JSON fields, so text without one needs none of that.
  */
 
-import { RECORD_LABEL, SAVED_LINE_LABEL } from "../../../analysis/logfile/line-labels.ts";
+import { SAVED_LINE_LABEL } from "../../../analysis/logfile/line-labels.ts";
 import type { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
 import { utf8 } from "../../../lib/bytes/text.ts";
+import { findSelectedLabel, printsLine } from "../../../lib/template/template.ts";
 import { compilePipeline } from "../../../logql/stages/pipeline.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
-import { printStage } from "../../../logql/syntax/print.ts";
+import type { Stage } from "../../../logql/syntax/ast-stages.ts";
 import type { StreamId } from "../../../model/block.ts";
 import { getOrInsert } from "../../../model/maps.ts";
 import type { ByteSearch } from "../../../ports/byte-search.ts";
 import { planLogScan } from "../plan/physical.ts";
 import { ONE_GROUP } from "../plan/scans.ts";
 import { ParallelSelector, type ParallelSelectorOptions } from "./parallel-selector.ts";
-import { createRecordSelector, type RecordSelector } from "./record-selector.ts";
-import { DROP_ERRORS } from "./value-filters.ts";
+import { createRecordSelector, type RecordSelector, readsRecords } from "./record-selector.ts";
+import { dropsErrors, dropsOnly } from "./value-filters.ts";
 
 const BRACE = utf8("{");
+
+type StageTest = (stage: Stage) => boolean;
+
+/** The stages that save the line, strip it, parse it and restore it. */
+const JSON_STAGES: readonly StageTest[] = [
+  savesLine,
+  (stage) => stage.kind === "line-format" && !readsRecords({ stages: [stage] }),
+  (stage) => stage.kind === "json" && stage.extractions.length === 0,
+  restoresLine,
+  (stage) => dropsOnly(stage, [SAVED_LINE_LABEL]),
+];
+const SEARCH_STAGES: readonly StageTest[] = [
+  ...JSON_STAGES,
+  (stage) => stage.kind === "logfmt" && stage.extractions.length === 0,
+  // The error of `| json` must be dropped before a stage reads it.
+  dropsErrors,
+];
+
+function savesLine(stage: Stage): boolean {
+  if (stage.kind !== "label-format" || stage.formats.length !== 1) return false;
+  const format = stage.formats[0]!;
+  return (
+    format.name === SAVED_LINE_LABEL && format.kind === "template" && printsLine(format.template)
+  );
+}
+
+function restoresLine(stage: Stage): boolean {
+  const selection = stage.kind === "line-format" ? findSelectedLabel(stage.template) : undefined;
+  return selection?.label === SAVED_LINE_LABEL && !selection.hasFallback;
+}
 
 export function mayHaveJson(text: Uint8Array, search: ByteSearch): boolean {
   return search.indexOf(text, BRACE, 0) >= 0;
@@ -31,19 +62,10 @@ export function createSelectorWithoutJson(
 ): ParallelSelector | undefined {
   const first = log.stages.findIndex(({ kind }) => kind === "line-format") - 1;
   if (first < 0) return undefined;
-  const [save, strip, ...later] = log.stages.slice(first).map(printStage);
-  const removed = [
-    "| json",
-    `| line_format "{{.${SAVED_LINE_LABEL}}}"`,
-    `| drop ${SAVED_LINE_LABEL}`,
-  ];
-  const isSearch =
-    save === `| label_format ${SAVED_LINE_LABEL}="{{__line__}}"` &&
-    !strip!.includes(RECORD_LABEL) &&
-    // The error of `| json` must be dropped before a stage reads it.
-    [...removed, "| logfmt", printStage(DROP_ERRORS)].every((text, index) => later[index] === text);
-  if (!isSearch) return undefined;
-  const stages = log.stages.toSpliced(first, 2 + removed.length);
+  const found = log.stages.slice(first, first + SEARCH_STAGES.length);
+  if (!SEARCH_STAGES.every((matches, index) => found[index] && matches(found[index])))
+    return undefined;
+  const stages = log.stages.toSpliced(first, JSON_STAGES.length);
   const selector = new ParallelSelector(planLogScan({ ...log, stages }), options);
   return selector.local.isExact ? selector : undefined;
 }

@@ -6,13 +6,18 @@
  * not mention any of the fields, it is ruled out by the stages that read its plain text.
  */
 
-import { LINE_LABELS, SAVED_LINE_LABEL } from "../../../analysis/logfile/line-labels.ts";
+import {
+  LINE_LABELS,
+  RECORD_LABEL,
+  SAVED_LINE_LABEL,
+} from "../../../analysis/logfile/line-labels.ts";
 import { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
 import { FieldLines } from "../../../analysis/logfile/records/field-lines.ts";
 import { listImpliedNames, type RecordFormat } from "../../../analysis/logfile/records/record.ts";
 import { ERROR } from "../../../logql/stages/error-labels.ts";
 import { bareName } from "../../../logql/stages/name-table.ts";
 import { sanitizeName } from "../../../logql/stages/sanitize.ts";
+import { templateTexts } from "../../../logql/stages/template.ts";
 import { TRAITS } from "../../../logql/stages/traits.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import type { Stage } from "../../../logql/syntax/ast-stages.ts";
@@ -30,6 +35,11 @@ const PARTS_TO_SKIP = 16;
 
 /** Removes records from `bounds`, and returns the original indexes of the rest, unless all remain. */
 export type RecordSelector = (text: Uint8Array, bounds: LineBounds) => Uint32Array | undefined;
+
+/** Whether the stages parse the fields of records, which the scan must then supply in a label. */
+export function readsRecords({ stages }: Pick<LogExpr, "stages">): boolean {
+  return stages.flatMap(templateTexts).some((template) => template.includes(RECORD_LABEL));
+}
 
 /** Returns undefined unless the query filters by fields. Without a format, a record is a line with a prefix. */
 export function createRecordSelector(

@@ -8,10 +8,22 @@ import { DETAILS, ERROR } from "../../../logql/stages/error-labels.ts";
 import { bareName } from "../../../logql/stages/name-table.ts";
 import { TRAITS } from "../../../logql/stages/traits.ts";
 import type { LabelFilter, Stage } from "../../../logql/syntax/ast-stages.ts";
-import { printStage } from "../../../logql/syntax/print.ts";
 import { comparedName, readsError } from "../plan/label-usage.ts";
 
 export const DROP_ERRORS: Stage = { kind: "drop", names: [{ name: ERROR }, { name: DETAILS }] };
+
+export function dropsErrors(stage: Stage): boolean {
+  return dropsOnly(stage, [ERROR, DETAILS]);
+}
+
+/** Whether the stage drops exactly these labels, whatever their values. */
+export function dropsOnly(stage: Stage, labels: readonly string[]): boolean {
+  return (
+    stage.kind === "drop" &&
+    stage.names.length === labels.length &&
+    stage.names.every(({ name, matcher }, index) => name === labels[index] && !matcher)
+  );
+}
 
 /** Takes the stages after a parser, and returns those before the first that may change a field. */
 export function takeWhileFieldsStay(stages: readonly Stage[]): Stage[] {
@@ -22,8 +34,7 @@ export function takeWhileFieldsStay(stages: readonly Stage[]): Stage[] {
     // A parser with arguments replaces the labels that it names.
     const addsFields =
       values !== undefined && !("extractions" in stage && stage.extractions.length > 0);
-    if (stage.kind === "drop" && printStage(stage) === printStage(DROP_ERRORS))
-      mayHaveError = false;
+    if (dropsErrors(stage)) mayHaveError = false;
     else if (!(isFilter || addsFields)) break;
     // Such a filter depends on more than the parser's fields.
     if (!(mayHaveError && readsError(stage))) kept.push(stage);
