@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Summarizer } from "../../core/analysis/summary/summarizer.ts";
 import { nsToMs } from "../../core/model/time.ts";
+import { countRecords } from "../cli/query/counts.ts";
 import { queryInputFiles } from "../query/files/file-query.ts";
 import { planFileSearch } from "../query/files/file-search.ts";
 import { openFiles } from "../query/files/input-files.ts";
@@ -41,6 +42,16 @@ export async function searchTexts(
       for (const { time, line, number } of batch) entries.push({ ms: nsToMs(time), line, number });
   });
   return { entries, notes, logql };
+}
+
+/** Returns undefined if the count would take the full query. */
+export async function countRecordsInText(text: string, logql: string) {
+  let count: number | undefined;
+  await inFolder(async (folder) => {
+    const counts = await countRecords(logql, await openTexts(folder, [text], { onNote() {} }));
+    [count] = counts?.values() ?? [];
+  });
+  return count;
 }
 
 export async function summarizeText(text: string) {

@@ -15,6 +15,7 @@ import {
   createExactSelector,
   type ExactSelector,
 } from "../../../core/query/engine/files/prefixed-search.ts";
+import { createRecordCounter } from "../../../core/query/engine/files/record-count.ts";
 import { type InputFiles, selectWorker } from "../../query/files/input-files.ts";
 import { Output, type OutputEntry } from "../../terminal/output.ts";
 
@@ -88,6 +89,21 @@ export async function countInRawBytes(
       reader.close();
     }
   }
+  return counts;
+}
+
+/** The fast path for a search by field in exports. Returns undefined if the full query is needed. */
+export async function countRecords(
+  query: string,
+  { inputs }: InputFiles,
+): Promise<Counts | undefined> {
+  const expr = parseQuery(query);
+  if (expr.kind !== "log") return undefined;
+  const count = createRecordCounter(expr, bunSearch);
+  if (count === undefined || !FAST_PATHS.fileSelector.take()) return undefined;
+  const counts = new Map(inputs.map(({ name }) => [name, 0]));
+  for (const file of selectFiles(inputs, expr.matchers))
+    counts.set(file.name, counts.get(file.name)! + (await count(file)));
   return counts;
 }
 

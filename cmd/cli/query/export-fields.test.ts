@@ -17,7 +17,7 @@ import { createRecordSelector } from "../../../core/query/engine/files/record-se
 import { planLogScan } from "../../../core/query/engine/plan/physical.ts";
 import { SimClock } from "../../../core/sim/clock.ts";
 import { Random } from "../../../core/sim/random.ts";
-import { searchTexts } from "../../testing/log-texts.ts";
+import { countRecordsInText, searchTexts } from "../../testing/log-texts.ts";
 
 const SEED = 1;
 const ALL = '{filename=~".+"}';
@@ -172,6 +172,27 @@ for (const [kind, generate] of Object.entries(GENERATORS)) {
   });
 }
 
+for (const kind of ["irregular exports", "regular exports", "damaged exports"]) {
+  test(`a count of ${kind} is that of the pipeline alone`, async (t) => {
+    t.after(() => void (FAST_PATHS.fileSelector.isEnabled = true));
+    const random = new Random(SEED + 1);
+    let counted = 0;
+    for (let round = 0; round < (kind === "irregular exports" ? 150 : 40); round++) {
+      const [text, search] = [GENERATORS[kind]!(random), generateSearch(random)];
+      FAST_PATHS.fileSelector.isEnabled = false;
+      const expected = await searchTexts([text], search, { isLast: true }).catch((error) =>
+        assert.match(error.message, /--plain/),
+      );
+      FAST_PATHS.fileSelector.isEnabled = true;
+      const count = expected && (await countRecordsInText(text, expected.logql));
+      if (count === undefined) continue;
+      assert.equal(count, expected!.entries.length, search);
+      counted += count;
+    }
+    assert.ok(counted > 100);
+  });
+}
+
 test("a search of prefixed lines finds and counts what the pipeline alone does", async (t) => {
   t.after(() => void (FAST_PATHS.fileSelector.isEnabled = true));
   const random = new Random(SEED);
@@ -232,4 +253,23 @@ test("records are ruled out by a column, by a field of their message and by thei
     bounds.split(text);
     assert.deepEqual([...select(text, bounds)!], rows, search);
   }
+});
+
+test("a count needs the pipeline only for the records that their fields leave undecided", async () => {
+  const messages = ['{""status"":200}', '{""status"":502}', '{""status"":""bad""}', "status=503"];
+  const csv = `time,message\n${messages.map((message) => `1715679007,"${message}"\n`).join("")}`;
+  const text = utf8(csv);
+  const { log } = planLogScan(parseLogQuery((await searchTexts([csv], "status>=500")).logql));
+  const counts: number[] = [];
+  const select = createRecordSelector(
+    log,
+    detectRecordFormat(text, false)!,
+    { labels: [], fingerprint: 0n },
+    portableSearch,
+    (count) => counts.push(count),
+  )!;
+  const bounds = new LineBounds();
+  bounds.split(text);
+  assert.deepEqual([...select(text, bounds)!], [3]);
+  assert.deepEqual(counts, [2]);
 });

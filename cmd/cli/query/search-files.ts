@@ -30,7 +30,13 @@ import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { logToStderr, warn } from "../../terminal/stderr-log.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
-import { countInRawBytes, countResultLines, createQueryCounter, printCounts } from "./counts.ts";
+import {
+  countInRawBytes,
+  countRecords,
+  countResultLines,
+  createQueryCounter,
+  printCounts,
+} from "./counts.ts";
 import { EXIT_GATE_ERROR, getExitCode, isStrictGate, reportBlindSpot } from "./exit-code.ts";
 import { createOutput, Printer } from "./print.ts";
 import {
@@ -108,13 +114,18 @@ export async function searchFiles(
   const files = await openFiles(patterns, { ...readOptions, recordsPipes, isCount: printsCounts });
   const formatWarnings = listFormatWarnings(userQuery, files);
   formatWarnings.forEach(warn);
-  const counter =
+  const countedQuery =
     printsCounts &&
     userQuery.explain === undefined &&
     !FLAGS_NEEDING_FULL_QUERY.some(flags.wasPassed)
-      ? createQueryCounter(adapt(files, { mayHaveColours: false }).text, files)
+      ? adapt(files, { mayHaveColours: false }).text
       : undefined;
-  const counts = await countInRawBytes(counter, files, { ignoresColours: isPlainText });
+  const counts =
+    countedQuery === undefined
+      ? undefined
+      : ((await countInRawBytes(createQueryCounter(countedQuery, files), files, {
+          ignoresColours: isPlainText,
+        })) ?? (await countRecords(countedQuery, files)));
   // A search decides about colours for each part of a file, but --explain describes a single query.
   const explainsColours =
     isPlainText && userQuery.explain !== undefined && (await anyMayHaveColours(files));

@@ -27,11 +27,17 @@ import { comparedName, labelUsage } from "../plan/label-usage.ts";
 import { planLogScan } from "../plan/physical.ts";
 import { hasColours } from "./file-reader.ts";
 import { LineSelector } from "./line-selector.ts";
-import { DROP_ERRORS, listValueFilters, takeWhileFieldsStay } from "./value-filters.ts";
+import {
+  DROP_ERRORS,
+  listSufficientFilters,
+  listValueFilters,
+  takeWhileFieldsStay,
+} from "./value-filters.ts";
 
 /** If nearly all records mention a field, the search for the others pauses for some parts. */
 const MIN_UNMENTIONED_SHARE = 0.002;
 const PARTS_TO_SKIP = 16;
+const PARSE_JSON: Stage = { kind: "json", extractions: [] };
 
 /** Removes records from `bounds`, and returns the original indexes of the rest, unless all remain. */
 export type RecordSelector = (text: Uint8Array, bounds: LineBounds) => Uint32Array | undefined;
@@ -41,23 +47,40 @@ export function readsRecords({ stages }: Pick<LogExpr, "stages">): boolean {
   return stages.flatMap(templateTexts).some((template) => template.includes(RECORD_LABEL));
 }
 
-/** Returns undefined unless the query filters by fields. Without a format, a record is a line with a prefix. */
+/**
+ * Returns undefined unless the query filters by fields. Without a format, a record is a line with a
+ * prefix. With `onMatches`, the records whose fields prove a match are counted and removed too. The
+ * caller must then have applied the query's leading line filters.
+ */
 export function createRecordSelector(
   log: LogExpr,
   format: RecordFormat | undefined,
   stream: StreamId,
   search: ByteSearch,
+  onMatches?: (count: number) => void,
 ): RecordSelector | undefined {
-  const stages = findStagesAfterFields(log.stages);
+  const { before, after } = splitAtFields(log.stages);
+  const stages = takeWhileFieldsStay(after);
   const outside = [...LINE_LABELS, ...stream.labels.map(([name]) => name)];
   const filters = listValueFilters(stages, outside);
   if (filters.length === 0) return undefined;
+  const hasOtherFilters = before
+    .slice(before.findIndex(({ kind }) => kind !== "line-filter"))
+    .some(({ kind }) => TRAITS[kind].isFilter);
+  const sufficient =
+    onMatches && !hasOtherFilters ? listSufficientFilters(after, outside) : undefined;
   const compile = (...stages: Stage[]) => new LineSelector(planLogScan({ ...log, stages }), search);
-  const lines = new FieldLines(format, new Set(listTestedLabels(filters)));
-  const byValue = compile({ kind: "json", extractions: [] }, DROP_ERRORS, ...filters);
+  const lines = new FieldLines(format, new Set(listTestedLabels(filters.concat(sufficient ?? []))));
+  const byValue = compile(PARSE_JSON, DROP_ERRORS, ...filters);
+  const matching = sufficient && compile(PARSE_JSON, DROP_ERRORS, ...requireValues(sufficient));
   const selectByValue: RecordSelector = (text, bounds) => {
     lines.write(text, bounds);
-    const rows = byValue.narrow(lines.text, lines.bounds, stream);
+    let rows = byValue.narrow(lines.text, lines.bounds, stream);
+    if (matching !== undefined) {
+      const matches = matching.narrow(lines.text, lines.bounds, stream);
+      onMatches!(matches.length);
+      rows = removeIndexes(rows, matches);
+    }
     bounds.keep(rows);
     return rows;
   };
@@ -105,6 +128,26 @@ export function createRecordSelector(
   };
 }
 
+/** Makes the filters fail if one of their labels is missing or cannot be converted. */
+function requireValues(filters: readonly Stage[]): Stage[] {
+  const compareWithEmpty = (name: string, op: "=" | "!="): Stage => ({
+    kind: "label-filter",
+    filter: { kind: "string", matcher: { name, op, value: "" } },
+  });
+  const present = listTestedLabels(filters).map((name) => compareWithEmpty(name, "!="));
+  return [...present, ...filters, compareWithEmpty(ERROR, "=")];
+}
+
+/** The indexes ascend. */
+function removeIndexes(rows: Uint32Array, indexes: Uint32Array): Uint32Array {
+  const rest = new Uint32Array(rows.length - indexes.length);
+  for (let index = 0, removed = 0; index - removed < rest.length; index++) {
+    if (removed < indexes.length && indexes[removed] === index) removed++;
+    else rest[index - removed] = rows[index]!;
+  }
+  return rest;
+}
+
 /** Returns the rows that were not tested, or whose index in `tested` is in `passing`. */
 function listRemaining(count: number, tested: Uint32Array, passing: Uint32Array): Uint32Array {
   const isDropped = new Uint8Array(count);
@@ -116,10 +159,11 @@ function listRemaining(count: number, tested: Uint32Array, passing: Uint32Array)
 }
 
 /**
- * Returns the stages after the `| json` that parses the fields of records, up to the first one that
- * may change a field or the line.
+ * Splits a query where it has parsed the fields of records and restored their lines. Both parts are
+ * empty if it does not do so, or sets a field earlier.
  */
-function findStagesAfterFields(stages: readonly Stage[]): readonly Stage[] {
+function splitAtFields(stages: readonly Stage[]): { before: Stage[]; after: Stage[] } {
+  const none = { before: [], after: [] };
   const first = stages.findIndex(({ kind }) => kind === "line-format");
   const last = stages.findIndex(
     (stage) => stage.kind === "drop" && stage.names[0]?.name === SAVED_LINE_LABEL,
@@ -132,7 +176,7 @@ function findStagesAfterFields(stages: readonly Stage[]): readonly Stage[] {
     json.extractions.length > 0 ||
     json.arrays
   )
-    return [];
+    return none;
   const setsNoField = (stage: Stage) =>
     TRAITS[stage.kind].isFilter ||
     (stage.kind === "label-format" &&
@@ -140,8 +184,8 @@ function findStagesAfterFields(stages: readonly Stage[]): readonly Stage[] {
         ({ kind, name }) =>
           kind === "template" && [SAVED_LINE_LABEL, ...LINE_LABELS].includes(name),
       ));
-  if (!stages.slice(0, first).every(setsNoField)) return [];
-  return takeWhileFieldsStay(stages.slice(last + 1));
+  if (!stages.slice(0, first).every(setsNoField)) return none;
+  return { before: stages.slice(0, last + 1), after: stages.slice(last + 1) };
 }
 
 /** Returns texts of which a record contains one if it has a field that the stages test. */

@@ -44,33 +44,79 @@ export function takeWhileFieldsStay(stages: readonly Stage[]): Stage[] {
 
 /** Returns the stages' label filters, weakened to pass a missing field and the labels in `outside`. */
 export function listValueFilters(stages: readonly Stage[], outside: readonly string[]): Stage[] {
-  const isField = (name: string) =>
-    !name.startsWith("__") &&
-    !name.startsWith(TEXT_MATCH_PREFIX) &&
-    bareName(name) === name &&
-    !outside.includes(name);
   return stages.flatMap((stage): Stage[] => {
-    const filter = stage.kind === "label-filter" ? passIfMissing(stage.filter, isField) : undefined;
+    const filter = stage.kind === "label-filter" ? passIfMissing(stage.filter, outside) : undefined;
     return filter === undefined ? [] : [{ kind: "label-filter", filter }];
   });
 }
 
 /** Weakens a filter, so that it fails only on the values of fields. Undefined passes everything. */
-function passIfMissing(
-  filter: LabelFilter,
-  isField: (name: string) => boolean,
-): LabelFilter | undefined {
+function passIfMissing(filter: LabelFilter, outside: readonly string[]): LabelFilter | undefined {
   if ("left" in filter) {
-    const left = passIfMissing(filter.left, isField);
-    const right = passIfMissing(filter.right, isField);
+    const left = passIfMissing(filter.left, outside);
+    const right = passIfMissing(filter.right, outside);
     if (left && right) return { kind: filter.kind, left, right };
     return filter.kind === "and" ? (left ?? right) : undefined;
   }
+  if (!testsOnlyFields(filter, outside)) return undefined;
   const name = comparedName(filter);
-  if (filter.kind === "ip" || !isField(name)) return undefined;
   return {
     kind: "or",
     left: { kind: "string", matcher: { name, op: "=", value: "" } },
     right: filter,
   };
+}
+
+/**
+ * Takes the stages after a parser, and returns label filters that suffice for a line to pass them all,
+ * provided that the parser has set each tested field and that no filter fails to convert one.
+ */
+export function listSufficientFilters(
+  stages: readonly Stage[],
+  outside: readonly string[],
+): Stage[] | undefined {
+  const deciding = stages.slice(0, stages.findLastIndex(({ kind }) => kind !== "drop") + 1);
+  if (takeWhileFieldsStay(deciding).length < deciding.length) return undefined;
+  const filters: Stage[] = [];
+  let mayHaveError = true;
+  for (const stage of deciding) {
+    if (stage.kind === "line-filter") return undefined;
+    if (stage.kind !== "label-filter") {
+      mayHaveError = !dropsErrors(stage) && (mayHaveError || !TRAITS[stage.kind].cannotFail);
+    } else if (mayHaveError || !requiresNoError(stage.filter)) {
+      const filter = keepFieldTests(stage.filter, outside);
+      if (filter === undefined) return undefined;
+      filters.push({ kind: "label-filter", filter });
+    }
+  }
+  return filters;
+}
+
+function requiresNoError(filter: LabelFilter): boolean {
+  if (filter.kind !== "string") return false;
+  const { name, op, value } = filter.matcher;
+  return name === ERROR && op === "=" && value === "";
+}
+
+/** Leaves out only the right side of an `or`, which cannot set an error once the left has passed. */
+function keepFieldTests(filter: LabelFilter, outside: readonly string[]): LabelFilter | undefined {
+  if (testsOnlyFields(filter, outside)) return filter;
+  if (!("left" in filter)) return undefined;
+  const left = keepFieldTests(filter.left, outside);
+  if (filter.kind === "or") return left;
+  const right = keepFieldTests(filter.right, outside);
+  return left && right && { kind: "and", left, right };
+}
+
+function testsOnlyFields(filter: LabelFilter, outside: readonly string[]): boolean {
+  if ("left" in filter)
+    return testsOnlyFields(filter.left, outside) && testsOnlyFields(filter.right, outside);
+  const name = comparedName(filter);
+  return (
+    filter.kind !== "ip" &&
+    !name.startsWith("__") &&
+    !name.startsWith(TEXT_MATCH_PREFIX) &&
+    bareName(name) === name &&
+    !outside.includes(name)
+  );
 }
