@@ -11,6 +11,7 @@
 import { truncateArray } from "../../lib/bytes/copy.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
+import { FAST_PATHS } from "../../model/fast-paths.ts";
 import type { Grouping, LogExpr } from "../syntax/ast.ts";
 import type { ExtensionStage, Stage } from "../syntax/ast-stages.ts";
 import type { LabelSet } from "./label-set.ts";
@@ -19,7 +20,7 @@ import { MatchedRows, NO_ROWS } from "./matched-rows.ts";
 import { NameTable } from "./name-table.ts";
 import { logHints } from "./parser-hints.ts";
 import { isExtensionStage, type LokiStage } from "./reorder.ts";
-import type { BlockPredicate } from "./selection.ts";
+import type { Selection } from "./selection.ts";
 import {
   type RowRange,
   StageRunner,
@@ -52,6 +53,10 @@ export type MarkDropped = (
  */
 const MAX_LABEL_SET_BYTES = 2 << 20;
 const MAX_STREAM_STATES = 2048;
+/** `markDropped` costs about this fraction of what the stages do for a row. */
+const DROPS_PER_PASSED_ROW = 1 / 4;
+/** Bounds how long `markDropped` stays in use after the rows have begun to pass. */
+const MAX_BALANCE = 1024;
 
 export interface RunOptions {
   /** Stops after this many matching rows. */
@@ -76,7 +81,7 @@ export class Pipeline {
   readonly tail: readonly ExtensionStage[];
   readonly #runner: StageRunner;
   readonly #projection: Projection;
-  readonly #markDropped: MarkDropped | undefined;
+  readonly #filter: EarlyFilter | undefined;
   readonly #streams = new Map<StreamId, StreamPipeline>();
 
   constructor(
@@ -88,7 +93,7 @@ export class Pipeline {
     this.#runner = runner;
     this.#projection = projection;
     this.tail = tail;
-    this.#markDropped = markDropped;
+    this.#filter = markDropped && new EarlyFilter(markDropped);
   }
 
   forStream(stream: StreamId): StreamPipeline {
@@ -99,26 +104,57 @@ export class Pipeline {
     }
     let pipeline = this.#streams.get(stream);
     if (pipeline === undefined) {
-      pipeline = new StreamPipeline(this.#runner, stream, this.#projection, this.#markDropped);
+      pipeline = new StreamPipeline(this.#runner, stream, this.#projection, this.#filter);
       this.#streams.set(stream, pipeline);
     }
     return pipeline;
   }
 }
 
+/**
+ * Decides when `markDropped` pays. The index has often left only rows that pass, and those would be
+ * parsed twice, so it starts only after the stages have dropped enough rows themselves.
+ */
+class EarlyFilter {
+  readonly #markDropped: MarkDropped;
+  /** The dropped rows, less a fraction of the passed ones. */
+  #balance = 0;
+
+  constructor(markDropped: MarkDropped) {
+    this.#markDropped = markDropped;
+  }
+
+  get isWorthwhile(): boolean {
+    return this.#balance >= FAST_PATHS.textColumns.thresholds.minRows;
+  }
+
+  count(droppedRows: number, passedRows: number): void {
+    const balance = this.#balance + droppedRows - DROPS_PER_PASSED_ROW * passedRows;
+    this.#balance = Math.max(0, Math.min(balance, MAX_BALANCE));
+  }
+
+  narrow(stream: StreamId, block: Block, selection: Selection): void {
+    const { count } = selection;
+    selection.narrow(block, { mark: (...args) => this.#markDropped(stream, ...args) }, false);
+    this.count(count - selection.count, 0);
+  }
+}
+
 class StreamPipeline {
   readonly #runner: StageRunner;
+  readonly #stream: StreamId;
   readonly #state: StreamState;
-  readonly #dropped: BlockPredicate | undefined;
+  readonly #filter: EarlyFilter | undefined;
 
   constructor(
     runner: StageRunner,
     stream: StreamId,
     projection: Projection,
-    markDropped?: MarkDropped,
+    filter: EarlyFilter | undefined,
   ) {
     this.#runner = runner;
-    this.#dropped = markDropped && { mark: (...args) => markDropped(stream, ...args) };
+    this.#stream = stream;
+    this.#filter = filter;
     this.#state = new StreamState(runner, stream, projection);
   }
 
@@ -131,7 +167,6 @@ class StreamPipeline {
     this.#runner.trim();
     this.#state.refresh();
     const selection = this.#runner.select(block, range);
-    if (this.#dropped !== undefined) selection.narrow(block, this.#dropped, false);
     if (selection.count === 0) return new MatchedRows(block, NO_ROWS, []);
     const { limit = selection.count, backward = false } = options;
     const { row } = this.#runner;
@@ -139,9 +174,18 @@ class StreamPipeline {
     const labels: LabelSet[] = [];
     const changed: (string | undefined)[] = [];
     let isChanged = false;
+    let unusedFilter = this.#filter;
     for (let step = 0; step < selection.count && labels.length < limit; step++) {
+      if (unusedFilter?.isWorthwhile) {
+        selection.skip(step, backward);
+        unusedFilter.narrow(this.#stream, block, selection);
+        unusedFilter = undefined;
+        step = 0;
+        if (selection.count === 0) break;
+      }
       const index = selection.row(backward ? selection.count - 1 - step : step);
       const set = this.#process(block, index);
+      this.#filter?.count(Number(set === undefined), Number(set !== undefined));
       if (set === undefined) continue;
       rows[labels.length] = index;
       labels.push(set);

@@ -52,6 +52,12 @@ export class Selection {
     return this.#rows.slice(0, this.count);
   }
 
+  /** Removes the first rows, or with `backward` the last. */
+  skip(count: number, backward: boolean): void {
+    if (!backward) this.#rows.copyWithin(0, count, this.count);
+    this.count -= count;
+  }
+
   /** Keeps the rows that match the predicate or, if `wanted` is false, those that do not. */
   narrow(block: Block, predicate: BlockPredicate, wanted: boolean): void {
     const marks = this.#marks.subarray(0, this.count);

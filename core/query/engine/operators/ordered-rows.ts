@@ -53,7 +53,7 @@ export interface LinesInput {
 }
 
 /**
- * The size of a block's first batch if the query has a limit. It is small because most blocks
+ * The size of a stream's first batch if the query has a limit. It is small because most blocks
  * contribute few lines, and it doubles with each batch.
  */
 const FIRST_BATCH_LINES = 8;
@@ -173,8 +173,9 @@ export async function* readOrderedRows<T>(
   const pacer = new Pacer(context.clock, context.signal);
   const lease = new BufferLease();
   const cutoff = limit <= MAX_CUTOFF_LINES ? { time: undefined } : undefined;
+  const batchLines = new WeakMap<StreamId, number>();
   const runs = scanAsRuns({ ...request, lease, cutoff, limit }, context, (block, rows) =>
-    createRowReader(block, rows, input, take),
+    createRowReader(block, rows, input, take, batchLines),
   );
   try {
     const { direction } = request;
@@ -186,18 +187,21 @@ export async function* readOrderedRows<T>(
 
 /**
  * Returns a function that produces a block's next batch of matching lines, or undefined at the end
- * of the block.
+ * of the block. `batchLines` has the size of each stream's last full batch, at which its next block starts.
  */
 function createRowReader<T>(
   input: StreamBlock,
   { first, end }: RowRange,
   { pipeline, request, limit: total, budget, context }: LinesInput,
   take: RowItems<T>["take"],
+  batchLines: WeakMap<StreamId, number>,
 ): Run<T>["next"] {
   const { stream } = input;
   const backward = request.direction === "backward";
   let rank: bigint | undefined;
-  let limit = Number.isFinite(total) ? Math.min(total, FIRST_BATCH_LINES) : Infinity;
+  let limit = Number.isFinite(total)
+    ? Math.min(total, batchLines.get(stream) ?? FIRST_BATCH_LINES)
+    : Infinity;
   const minShare = Math.max(FIRST_BATCH_LINES, MIN_BATCH_FRACTION * (end - first));
   return async (openRuns) => {
     if (first >= end) return undefined;
@@ -212,6 +216,7 @@ function createRowReader<T>(
     if (count < limit) first = end;
     else if (backward) end = rows[0]!;
     else first = rows[count - 1]! + 1;
+    if (count === limit) batchLines.set(stream, limit);
     limit *= 2;
     const position = (index: number) => (backward ? count - 1 - index : index);
     return {

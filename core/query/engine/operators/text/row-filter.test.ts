@@ -113,3 +113,32 @@ test("the logfmt scanner keeps every row that passes the stages, and drops most 
     }
   }
 });
+
+test("a log query returns the same rows when the scanner takes over within a block", () => {
+  const random = new Random(5);
+  const stream = { labels: [], fingerprint: 0n };
+  const log = parseLogQuery('{app="x"} | logfmt | status >= 500');
+  for (let round = 0; round < 60; round++) {
+    const passingShare = random.pick([0, 0.02, 0.5, 1]);
+    const block = blockOf(
+      Array.from({ length: 400 }, () => ({
+        time: 0n,
+        line: `status=${random.chance(passingShare) ? 500 : 200}`,
+      })),
+    );
+    const filter = createRowFilter(log, { search })!;
+    let calls = 0;
+    const markDropped: typeof filter = (...args) => {
+      calls++;
+      filter(...args);
+    };
+    const plain = compilePipeline(log, { search }).forStream(stream);
+    const fast = compilePipeline(log, { search, markDropped }).forStream(stream);
+    const limited = { backward: random.chance(0.5), limit: random.pick([1, 5, 100, 1000]) };
+    for (const options of [limited, { backward: limited.backward }]) {
+      const range = { first: random.int(0, 50), end: block.rows - random.int(0, 50) };
+      assert.deepEqual(fast.run(block, range, options).rows, plain.run(block, range, options).rows);
+    }
+    assert.equal(calls > 0, passingShare < 1, "the scanner runs only if rows are dropped");
+  }
+});
