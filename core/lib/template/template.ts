@@ -2,12 +2,13 @@
  * Compiles the Go templates of LogQL's line_format and label_format stages, such as `{{.level |
  * ToUpper}}: {{.msg}}`.
  */
+import { Memo } from "../cache/cache.ts";
 import { compileRegex, type Regex } from "../regex/regex.ts";
 import { hasFunction } from "./function-table.ts";
 import type { CallContext } from "./functions.ts";
 import { checkSize, TemplateBudget } from "./limits.ts";
 import type { Node, PipeNode } from "./nodes.ts";
-import { parseTemplate } from "./parse.ts";
+import { parseTemplate, type Trees } from "./parse.ts";
 import { runTemplate, type Source } from "./run.ts";
 import { findUsage, type TemplateUsage } from "./usage.ts";
 import { LabelMap, type TemplateData, type TemplateRow } from "./values.ts";
@@ -38,7 +39,7 @@ export function compileTemplate(
   text: string,
   options: TemplateOptions = {},
 ): Template {
-  const trees = parseTemplate(name, text, hasFunction);
+  const trees = parseCached(name, text);
   const { fields } = findUsage(trees.values());
   const parts = toSimpleParts(trees.get(name)!);
   if (parts !== undefined) return { fields, execute: (data) => joinParts(parts, data) };
@@ -55,6 +56,15 @@ export function compileTemplate(
   };
 }
 
+/** The planner and each compiled form of a pipeline read the same template. Trees are immutable. */
+const treeCache = new Memo<Trees>(32);
+const MAX_CACHED_CHARS = 1024;
+
+function parseCached(name: string, text: string): Trees {
+  const parse = () => parseTemplate(name, text, hasFunction);
+  return text.length > MAX_CACHED_CHARS ? parse() : treeCache.get(`${name} ${text}`, parse);
+}
+
 /** A template whose output is the value of a label. With a fallback, only if that is not empty. */
 interface LabelSelection {
   readonly label: string;
@@ -66,7 +76,7 @@ interface LabelSelection {
  * Throws TemplateError for invalid syntax.
  */
 export function findSelectedLabel(text: string): LabelSelection | undefined {
-  const nodes = parseTemplate("line", text, hasFunction).get("line")!;
+  const nodes = parseCached("line", text).get("line")!;
   const node = nodes.length === 1 ? nodes[0] : undefined;
   if (node?.kind !== "action" && node?.kind !== "if") return undefined;
   const label = matchLabelReference(node.pipe);
@@ -84,7 +94,7 @@ function mayFail(node: Node): boolean {
 
 /** Whether the template is `{{__line__}}`. Throws BadRequest if it is invalid. */
 export function printsLine(text: string): boolean {
-  const nodes = parseTemplate("line", text, hasFunction).get("line")!;
+  const nodes = parseCached("line", text).get("line")!;
   return nodes.length === 1 && isLine(nodes[0]!);
 }
 
@@ -150,5 +160,5 @@ export function createRegexCache(): (pattern: string) => Regex {
 
 /** Throws TemplateError for invalid syntax. */
 export function analyzeTemplate(name: string, text: string): TemplateUsage {
-  return findUsage(parseTemplate(name, text, hasFunction).values());
+  return findUsage(parseCached(name, text).values());
 }

@@ -91,6 +91,13 @@ const LACKS_ROW = 1;
 const LACKS_LABEL = 2;
 const FILTERED_OUT = 3;
 
+const extractedGroups = new WeakSet<RowGroup>();
+
+/** False if no query has cached a column of the group. */
+export function mayHaveColumns(group: RowGroup): boolean {
+  return extractedGroups.has(group);
+}
+
 /** Loads the columns of one extraction for one scan. */
 export class ColumnLoader {
   /** Set once the kernels have turned out to leave most lines to the stages. */
@@ -169,11 +176,12 @@ export class ColumnLoader {
     return entries.map((entry, step) => entry.read(this.#readSteps[step]!.columns));
   }
 
-  #getEntry(name: string, { rows }: RowGroup): CachedColumns {
+  #getEntry(name: string, group: RowGroup): CachedColumns {
     const { region } = this.#options;
     let entry = region.get(name);
     if (entry === undefined) {
-      entry = new CachedColumns(rows);
+      extractedGroups.add(group);
+      entry = new CachedColumns(group.rows);
       region.set(name, entry, 2 * name.length + entry.bytes);
     }
     return entry;

@@ -27,7 +27,12 @@ import { splitLineFilters } from "../plan/rewrite.ts";
 import { findRowFilters } from "../plan/row-filters.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import type { GroupRuns } from "./batch-rows.ts";
-import { type ColumnCacheOptions, ColumnLoader, type WantedRows } from "./column-cache.ts";
+import {
+  type ColumnCacheOptions,
+  ColumnLoader,
+  mayHaveColumns,
+  type WantedRows,
+} from "./column-cache.ts";
 import { isIndexFailure } from "./index-failure.ts";
 
 /** What one consumer knows about a batch of rows. The second pass updates it. */
@@ -165,7 +170,8 @@ class CachedRowFilter {
     const pacer = new Pacer(context.clock, context.signal);
     for (const evaluation of evaluations) {
       const { group, rows } = evaluation.batch;
-      if (rows.length < FAST_PATHS.cachedColumns.thresholds.minRowFraction * group.rows) continue;
+      const minRows = FAST_PATHS.cachedColumns.thresholds.minRowFraction * group.rows;
+      if (rows.length < minRows || !mayHaveColumns(group)) continue;
       if (this.#compiled === undefined) {
         const text = new TextPipeline(this.#consumer, context);
         this.#compiled = { text, loader: new ColumnLoader(text.steps, context, this.#options) };
