@@ -5,7 +5,7 @@
 
 import { printLabels } from "../../lib/labels/labels.ts";
 import { LimitExceeded } from "../../model/errors.ts";
-import type { Labels } from "../../model/labels.ts";
+import type { Label, Labels } from "../../model/labels.ts";
 import type { FieldSource } from "../../ports/counts.ts";
 import { METADATA, PARSED, STREAM } from "./added-labels.ts";
 
@@ -63,7 +63,13 @@ export class LabelSet {
   }
 
   #filterByCategory(category: number): Labels {
-    return this.labels.filter((_, index) => this.#categories[index] === category);
+    const categories = this.#categories;
+    const first = categories.indexOf(category);
+    const found: Label[] = [];
+    if (first < 0) return found;
+    for (let index = first, last = categories.lastIndexOf(category); index <= last; index++)
+      if (categories[index] === category) found.push(this.labels[index]!);
+    return found;
   }
 
   /** Compares the labels and, if given, the categories. */

@@ -624,13 +624,14 @@ function internKey<Key>(ids: Map<Key, number>, key: Key): number {
 }
 
 /**
- * Fills `out` from `bounds[i]` to `bounds[i + 1]` with the ID of `keys[i]`. Returns the number of
- * distinct keys.
+ * Fills `out`, which has only zeros, from `bounds[i]` to `bounds[i + 1]` with the ID of `keys[i]`.
+ * Returns the number of distinct keys.
  */
 function fillKeyIds(keys: readonly number[], bounds: readonly number[], out: Int32Array): number {
   const ids = new Map<number, number>();
-  for (let index = 0; index < keys.length; index++)
-    if (bounds[index]! < bounds[index + 1]!)
-      out.fill(internKey(ids, keys[index]!), bounds[index], bounds[index + 1]);
+  for (let index = 0; index < keys.length; index++) {
+    const id = bounds[index]! < bounds[index + 1]! ? internKey(ids, keys[index]!) : 0;
+    if (id > 0) out.fill(id, bounds[index], bounds[index + 1]);
+  }
   return ids.size;
 }
