@@ -35,7 +35,10 @@ export interface FileStream {
 }
 
 /** Returns the files that a stream selector matches. */
-export function selectFiles(files: readonly FileStream[], matchers: readonly Matcher[]) {
+export function selectFiles<File extends FileStream>(
+  files: readonly File[],
+  matchers: readonly Matcher[],
+): File[] {
   const compiled = matchers.map(compileMatcher);
   return files.filter(({ stream, isAny }) => isAny === true || matchesAll(compiled, stream.labels));
 }
