@@ -90,6 +90,11 @@ export class IngesterLifecycle {
     return this.#phase.name === "running" && !hasFailedUpload && outageMs === 0;
   }
 
+  /** How long the store has been unavailable, or 0. */
+  get storeOutageMs(): number {
+    return this.#storeHealth.outageMs;
+  }
+
   /** Uploads and indexes the closed chunks in the background. */
   requestUpload(): void {
     this.flusher.requestSweep({ uploadIndex: true, signal: this.#stop.signal });
@@ -291,7 +296,15 @@ export class IngesterLifecycle {
     const uploadIndex =
       isBehind || this.#isCheckpointPostponed || this.#storeHealth.hasFailedUpload;
     await this.flusher.sweep({ uploadIndex, isUrgent: uploadIndex, signal: this.#stop.signal });
+    // Another replica may have stored the chunks that failed here.
+    if (this.#storeHealth.hasFailedUpload && !this.#hasChunksToStore())
+      this.#storeHealth.forgetFailedUploads();
     if (this.#isCheckpointPostponed) await this.#checkpointUnlessBehind();
+  }
+
+  #hasChunksToStore(): boolean {
+    for (const { chunk } of unindexedChunks(this.#ingester)) if (chunk.closed) return true;
+    return false;
   }
 
   /** Watches the store, and the memory and disk space of the lines that wait for it. */

@@ -66,6 +66,11 @@ export class StoreHealth implements ChunkSink {
     return this.#uploads.lastError !== undefined;
   }
 
+  /** Call it when nothing is left to upload, since no success would then follow a failure. */
+  forgetFailedUploads(): void {
+    this.#uploads.reset();
+  }
+
   /** How long the current outage has lasted, or 0 if there is none. */
   get outageMs(): number {
     const stalledMs = Math.max(this.#uploads.stalledMs, this.#probes.stalledMs);
@@ -122,6 +127,12 @@ class RequestTracker {
 
   get stalledMs(): number {
     return this.#stalledSinceMs === undefined ? 0 : this.#clock.ticksMs() - this.#stalledSinceMs;
+  }
+
+  reset(): void {
+    if (this.pendingRequests > 0) return;
+    this.lastError = undefined;
+    this.#stalledSinceMs = undefined;
   }
 
   async track(request: Promise<unknown>): Promise<void> {
