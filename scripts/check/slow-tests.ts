@@ -185,6 +185,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "core/server/roles/cluster.test.ts",
   "core/server/roles/stale-index.test.ts",
   "core/server/roles/member-identity.test.ts",
+  "core/server/roles/missed-deletes.test.ts",
   "core/server/roles/store-identity.test.ts",
   "core/server/grpc/ingester-server/rows.test.ts",
   "core/server/routes/count-routes.test.ts",

@@ -128,7 +128,12 @@ export class IngesterRole {
     });
     this.ingester = createIngester(context, ports, this.storeBinding);
     if (config.bool("compactor.retention_enabled"))
-      this.#missedDeletes = new MissedDeletes(context, this.ingester, ports.openDeleteRequests);
+      this.#missedDeletes = new MissedDeletes(context, {
+        ingester: this.ingester,
+        openRequests: ports.openDeleteRequests,
+        flush: this.flushForDeletes,
+        readStoreOutageMs: () => this.lifecycle.storeOutageMs,
+      });
     this.#quorumGuard = new QuorumGuard(context, ports.cluster);
     this.#uploaded = new UploadedChunks(this.storeBinding, context);
     this.lifecycle = new IngesterLifecycle(this.ingester, this.#uploaded, disk, this.#identity);

@@ -1,14 +1,16 @@
 /**
- * Handles delete requests that the compactor processed while this ingester was down, frozen or cut
- * off. Its matching unflushed lines were not deleted, so the requests are submitted again.
+ * Handles delete requests that the compactor processed while this ingester was down, frozen, cut
+ * off or unable to upload. Its matching unflushed lines were not deleted, so the requests are
+ * submitted again.
  */
 import { DEFAULT_RING } from "../../cluster/ring/ring.ts";
 import type { Ingester } from "../../ingest/ingester/ingester.ts";
 import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
-import { BadRequest } from "../../model/errors.ts";
+import { BadRequest, Unavailable } from "../../model/errors.ts";
 import type { DeleteRequests } from "../../ports/delete-requests.ts";
 import { type ReplayedRange, repeatedRequests } from "../../storage/deletes/missed-requests.ts";
+import type { FlushForDeletes } from "../grpc/compactor/flush-barrier.ts";
 import { sharesRings } from "../settings/ring-settings.ts";
 import type { RoleContext } from "./context.ts";
 import type { Rings } from "./rings.ts";
@@ -29,21 +31,22 @@ interface Absence {
   readonly isOver: boolean;
 }
 
+export interface MissedDeletesPorts {
+  readonly ingester: Ingester;
+  readonly openRequests: () => Promise<DeleteRequests>;
+  readonly flush: FlushForDeletes;
+  readonly readStoreOutageMs: () => number;
+}
+
 export class MissedDeletes {
   readonly #context: RoleContext;
-  readonly #ingester: Ingester;
-  readonly #openRequests: () => Promise<DeleteRequests>;
+  readonly #ports: MissedDeletesPorts;
   /** The latest requests for which this ingester has flushed, which it therefore has not missed. */
   #flushed: string[] = [];
 
-  constructor(
-    context: RoleContext,
-    ingester: Ingester,
-    openRequests: () => Promise<DeleteRequests>,
-  ) {
+  constructor(context: RoleContext, ports: MissedDeletesPorts) {
     this.#context = context;
-    this.#ingester = ingester;
-    this.#openRequests = openRequests;
+    this.#ports = ports;
   }
 
   noteFlushed(requests: readonly DeleteRequest[]): void {
@@ -83,6 +86,10 @@ export class MissedDeletes {
         !rings.history?.isStandalone &&
         ring.healthy("reporting").length <= Math.max(1, ring.instances().length / 2);
       if (isCutOff) since ??= readTime(timeoutMs);
+      // A compactor that cannot ask assumes that lines are stored within the flush delay.
+      const outageMs = this.#ports.readStoreOutageMs();
+      if (outageMs > 0) since ??= readTime(outageMs);
+      if (outageMs > 0 && !isCutOff) continue;
       if (since === undefined || (isCutOff && now.ticksMs - checkedMs < CUT_OFF_CHECK_MS)) continue;
       await this.#resubmitWithRetry({ ...since, isOver: !isCutOff }, signal);
       checkedMs = now.ticksMs;
@@ -95,7 +102,9 @@ export class MissedDeletes {
     const ranges = [...this.#listRanges(absence)];
     while (ranges.length > 0 && !signal.aborted) {
       try {
-        return await this.#resubmit(absence, ranges);
+        const repeated = await this.#resubmit(absence, ranges);
+        if (repeated.length > 0 && absence.isOver) await this.#flushFor(repeated, ranges);
+        return;
       } catch (err) {
         logger.log("warn", "unflushed lines are not yet checked against delete requests", { err });
         await clock.sleep(RETRY_MS, signal);
@@ -103,9 +112,25 @@ export class MissedDeletes {
     }
   }
 
+  /**
+   * A repeated request is as old as its original, so a compactor that cannot ask does not wait for
+   * the lines. They are flushed now, and a request that was applied before that is repeated again.
+   */
+  async #flushFor(repeated: DeleteRequest[], ranges: readonly ReplayedRange[]): Promise<void> {
+    const { config, clock } = this.#context;
+    if (!sharesRings(config)) return;
+    if (!(await this.#ports.flush(repeated))) throw new Unavailable("they could not be flushed");
+    const requests = await this.#ports.openRequests();
+    const processed = (await requests.list()).filter(({ status }) => status === "processed");
+    const tooEarly = [...(await requests.rewritten()), ...processed].filter((applied) =>
+      repeated.some(({ tenant, id }) => tenant === applied.tenant && id === applied.id),
+    );
+    await this.#add(repeatedRequests(tooEarly, ranges, Math.floor(clock.nowMs())));
+  }
+
   /** A member that wakes up may flush before it notices, so recently indexed chunks count too. */
   *#listRanges({ ticksMs }: Absence): Generator<ReplayedRange> {
-    for (const instance of this.#ingester.instances()) {
+    for (const instance of this.#ports.ingester.instances()) {
       for (const { labels, chunks } of instance.streams()) {
         for (const { builder, expiresMs = Infinity } of chunks) {
           if (builder.rows > 0 && expiresMs >= ticksMs)
@@ -116,8 +141,11 @@ export class MissedDeletes {
   }
 
   /** A request was missed if it was processed during the absence, or may be in progress elsewhere. */
-  async #resubmit({ unixMs, isOver }: Absence, ranges: readonly ReplayedRange[]): Promise<void> {
-    const { config, clock, logger, limits } = this.#context;
+  async #resubmit(
+    { unixMs, isOver }: Absence,
+    ranges: readonly ReplayedRange[],
+  ): Promise<DeleteRequest[]> {
+    const { config, clock, limits } = this.#context;
     const processableBeforeMs = clock.nowMs() - config.ms("compactor.delete_request_cancel_period");
     const isMissed = (request: DeleteRequest) => {
       const { tenant, status, receipt, createdMs } = request;
@@ -126,9 +154,17 @@ export class MissedDeletes {
       const deletesPhysically = limits.forTenant(tenant).deletionMode === "filter-and-delete";
       return isOver && sharesRings(config) && deletesPhysically && createdMs < processableBeforeMs;
     };
-    const requests = await this.#openRequests();
+    const requests = await this.#ports.openRequests();
     const missed = [...(await requests.rewritten()), ...(await requests.list())].filter(isMissed);
-    for (const request of repeatedRequests(missed, ranges, Math.floor(unixMs))) {
+    const repeated = repeatedRequests(missed, ranges, Math.floor(unixMs));
+    await this.#add(repeated);
+    return repeated;
+  }
+
+  async #add(repeated: readonly DeleteRequest[]): Promise<void> {
+    const { logger } = this.#context;
+    const requests = await this.#ports.openRequests();
+    for (const request of repeated) {
       await requests.add([request]).catch((error) => {
         // A BadRequest means that an earlier attempt already added the request.
         if (!(error instanceof BadRequest)) throw error;

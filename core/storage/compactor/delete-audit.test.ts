@@ -68,3 +68,13 @@ test("a damaged chunk of another stream does not hold requests back", async () =
   await runSweep(env.passOptions());
   assert.deepEqual(await readStatuses(), ["processed", "processed"]);
 });
+
+test("a request is not processed before its repetition", async () => {
+  const { env, readStatuses } = await applyTwoRequests();
+  const [original] = await env.requests.list();
+  await env.requests.add([{ ...original!, id: "00000003" }]);
+  await runSweep(env.passOptions());
+  assert.deepEqual(await readStatuses(), ["received", "received", "received"]);
+  await runPass(env.passOptions());
+  assert.deepEqual(await readStatuses(), ["processed", "processed", "processed"]);
+});

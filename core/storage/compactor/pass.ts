@@ -17,6 +17,7 @@ import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Random } from "../../ports/clock.ts";
 import type { DeleteRequests, RewrittenRequest } from "../../ports/delete-requests.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
+import { withoutPendingRepetitions } from "../deletes/missed-requests.ts";
 import {
   type CompactAllReport,
   compactAll,
@@ -440,6 +441,7 @@ async function completeDeletes(
 ): Promise<void> {
   const requests = options.deletes?.requests;
   if (requests === undefined) return;
+  const complete: RewrittenRequest[] = [];
   const byRun = groupBy(rewritten, ({ receipt }) => receipt.processedMs);
   for (const [endMs, run] of byRun) {
     const waiting: RewrittenRequest[] = [];
@@ -457,12 +459,14 @@ async function completeDeletes(
       throughMs: endMs,
     });
     const unread = await findTablesHoldingBack(swept.map(toRange), options);
-    for (const request of swept) {
-      if (unread.some(({ range }) => overlaps(range!, toRange(request)))) continue;
-      const receipt = { ...request.receipt, processedMs: options.clock.nowMs() };
-      await requests.process(request.tenant, request.id, request.part, receipt);
-      reportProcessed({ request, receipt }, options);
-    }
+    for (const request of swept)
+      if (!unread.some(({ range }) => overlaps(range!, toRange(request)))) complete.push(request);
+  }
+  if (complete.length === 0) return;
+  for (const request of withoutPendingRepetitions(complete, await requests.list())) {
+    const receipt = { ...request.receipt, processedMs: options.clock.nowMs() };
+    await requests.process(request.tenant, request.id, request.part, receipt);
+    reportProcessed({ request, receipt }, options);
   }
 }
 

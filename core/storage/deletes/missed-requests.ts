@@ -39,3 +39,20 @@ export function repeatedRequests(
   }
   return [...repeated.values()];
 }
+
+/**
+ * Returns the complete requests that have no incomplete repetition. The others still have lines in
+ * the store, which only the repetition removes.
+ */
+export function withoutPendingRepetitions<T extends DeleteRequest>(
+  complete: readonly T[],
+  all: readonly DeleteRequest[],
+): T[] {
+  const toName = ({ tenant, id, part }: DeleteRequest) => `${tenant}/${id}/${part}`;
+  const toContent = ({ tenant, startMs, endMs, createdMs, query }: DeleteRequest) =>
+    `${tenant}/${startMs}/${endMs}/${createdMs}/${query}`;
+  const names = new Set(complete.map(toName));
+  const pending = all.filter((other) => other.status === "received" && !names.has(toName(other)));
+  const contents = new Set(pending.map(toContent));
+  return complete.filter((request) => !contents.has(toContent(request)));
+}
