@@ -63,7 +63,7 @@ export async function runScannerFuzzCase(
       configureFastPaths("textColumns=off");
       const plainLines = listLines(log, input);
       const plainRows = selectLines(log, input);
-      configureFastPaths("textColumns.minRows=1");
+      configureFastPaths("textColumns.minRows=0");
       assert.deepEqual(listLines(log, input), plainLines);
       assert.deepEqual(selectLines(log, input), plainRows);
       const { actual, expected } = extractBothWays(metric, [input]);

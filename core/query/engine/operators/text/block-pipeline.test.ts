@@ -29,7 +29,7 @@ test("any pipeline has the same samples and lines from columns as row by row", (
     for (let count = 0; count < 10; count++) {
       const log = `{app="x"} ${random.pipeline(format)}`;
       const query = random.metric(log, "[1m]");
-      configureFastPaths("textColumns.minRows=1");
+      configureFastPaths("textColumns.minRows=0");
       const { actual, expected, decided } = extractBothWays(query, inputs);
       assert.deepEqual(actual, expected, `seed ${seed}: ${query}`);
       samples += expected.length;
