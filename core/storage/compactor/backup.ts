@@ -7,6 +7,7 @@ import type { Random } from "../../ports/clock.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkName } from "../chunk/keys.ts";
 import { candidateNames, readChunkName } from "../repair/chunk-name.ts";
+import { putIndex } from "../repair/migrate-target.ts";
 import { ChunkRefTable } from "../repair/ref-table.ts";
 import { UNFINISHED_BACKUP_KEY } from "../repair/verify.ts";
 import { IDENTITY_PREFIX } from "../store/identity.ts";
@@ -19,6 +20,7 @@ import {
   ORPHAN_SCANS_PREFIX,
 } from "./keys.ts";
 import { formatChunkName, Marker, type StoredMark } from "./marks.ts";
+import { SpanningChunks } from "./spanning-chunks.ts";
 import {
   type CopyOptions,
   type CopyWriter,
@@ -66,6 +68,7 @@ class Backup implements CopyWriter {
   readonly #copy: StoreCopy;
   /** The chunks in the target. */
   readonly #copied = new ChunkRefTable();
+  readonly #spanning = new SpanningChunks();
   readonly #counts = { unindexed: 0, indexFiles: 0, bytes: 0 };
 
   constructor(options: BackupOptions) {
@@ -78,6 +81,7 @@ class Backup implements CopyWriter {
     await copy.checkSource();
     await this.#prepareTarget();
     await copy.copyData();
+    await this.#completeIndex();
     await this.#removeSuperseded();
     await copy.copyIdentity();
     await this.#options.target.delete(UNFINISHED_BACKUP_KEY);
@@ -119,7 +123,9 @@ class Backup implements CopyWriter {
     this.#copied.add(name, NO_SIZE);
   }
 
-  async finishTable({ files }: SourceTable): Promise<void> {
+  async finishTable(table: SourceTable): Promise<void> {
+    const { files, spanning } = table;
+    this.#spanning.addTable(table, spanning);
     await this.#copy.forEach(files, ([key, bytes]) => this.putObject(key, bytes));
     this.#counts.indexFiles += files.size;
   }
@@ -155,6 +161,14 @@ class Backup implements CopyWriter {
       else if (key !== UNFINISHED_BACKUP_KEY && !key.startsWith(IDENTITY_PREFIX))
         await target.delete(key);
     });
+  }
+
+  async #completeIndex(): Promise<void> {
+    const { target: objects, codecs } = this.#options;
+    for (const { prefix, name, tenant, bytes } of this.#spanning.buildMissingFiles()) {
+      await putIndex(name, tenant, bytes, { target: { objects, indexPrefix: prefix }, codecs });
+      this.#counts.indexFiles++;
+    }
   }
 
   /** Removes the chunks that an earlier attempt copied, and that the source has dropped since. */

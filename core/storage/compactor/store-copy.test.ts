@@ -262,3 +262,23 @@ test("a migration fails if the source's index counts other lines than were read"
   const { linesExpected, linesIn, isWhole } = await migrate();
   assert.deepEqual([linesExpected, linesIn, isWhole], [9, 8, false]);
 });
+
+for (const missingDay of [0, 1]) {
+  test(`a backup completes the entries of a chunk that day ${missingDay} does not list yet`, async () => {
+    const { env, copy, findings, run } = await setUp();
+    const before = new Set(await listKeys(env.objects, "index/"));
+    const lines = [-1, 1].map((ms) => ({ timeMs: DAY_0 + DAY_MS + ms, line: "at midnight" }));
+    await env.storeChunks([{ tenant: "t", labels: { app: "b" }, lines }]);
+    const added = (await listKeys(env.objects, "index/")).filter((key) => !before.has(key));
+    assert.equal(added.length, 2);
+    await env.objects.delete(added[missingDay]!);
+    await run();
+    const table = added[missingDay]!.split("/")[1]!;
+    for (const key of await listKeys(copy.objects, "index/"))
+      if (!key.includes(table)) await copy.objects.delete(key);
+    const spanning = (await copy.indexedChunks()).filter(
+      ({ name }) => name.fromMs === lines[0]!.timeMs,
+    );
+    assert.deepEqual([findings, spanning.length], [[], 1]);
+  });
+}

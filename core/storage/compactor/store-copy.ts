@@ -10,11 +10,12 @@ import { UNFINISHED_BACKUP_KEY } from "../repair/verify.ts";
 import { IDENTITY_PREFIX } from "../store/identity.ts";
 import { openIndexFile } from "../store/index/stored-index.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
-import { isIndexKey, parseIndexKey, tableNumber } from "../tsdb/table.ts";
+import { isBoltKey, isIndexKey, parseIndexKey, tableNumber } from "../tsdb/table.ts";
 import type { EvidenceOptions } from "./evidence.ts";
 import { findMissedIndex } from "./foreign-index.ts";
 import { judgeMarkedChunks } from "./marked-chunks.ts";
 import { formatChunkName, type StoredMark } from "./marks.ts";
+import { type SpanningChunk, spansDays } from "./spanning-chunks.ts";
 
 export interface CopyOptions extends EvidenceOptions {
   /** Called for each object that is missing, damaged or unreadable in the source. */
@@ -29,10 +30,13 @@ export interface SourceChunk {
 }
 
 export interface SourceTable {
+  readonly prefix: string;
   readonly name: string;
   readonly files: ReadonlyMap<string, Uint8Array>;
   /** The selected chunks that the files reference. */
   readonly chunks: ChunkRefTable;
+  /** Those of them that also belong in the table of another day. */
+  readonly spanning: readonly SpanningChunk[];
 }
 
 /** Writes what `StoreCopy` reads. */
@@ -153,8 +157,8 @@ export class StoreCopy {
       const keys = [...new Set([...(await list()), ...(await list())])];
       const files = await this.readFiles(store, keys);
       if (files === undefined) continue;
-      const chunks = await this.#readReferences(prefix, files);
-      const table = { name, files, chunks };
+      const { chunks, spanning } = await this.#readReferences(prefix, files);
+      const table = { prefix, name, files, chunks, spanning };
       const isCopied = this.#writer.beginTable(table);
       const missing: ChunkName[] = [];
       await this.forEach(namesIn(chunks), async (id) => {
@@ -195,8 +199,9 @@ export class StoreCopy {
   async #readReferences(
     prefix: string,
     files: ReadonlyMap<string, Uint8Array>,
-  ): Promise<ChunkRefTable> {
+  ): Promise<Pick<SourceTable, "chunks" | "spanning">> {
     const chunks = new ChunkRefTable();
+    const spanning: SpanningChunk[] = [];
     for (const [key, bytes] of files) {
       const file = { key, tenant: parseIndexKey(prefix, key)!.tenant };
       try {
@@ -205,14 +210,18 @@ export class StoreCopy {
         for (const series of readTenantSeries(reader, file))
           for (const ref of series.chunks) {
             const name = { ...series, ...ref };
-            if (this.#writer.selectsChunk(name)) chunks.add(name, ref);
+            if (!this.#writer.selectsChunk(name)) continue;
+            chunks.add(name, ref);
+            const { tenant, labels, fingerprint } = series;
+            if (spansDays(ref) && !isBoltKey(key))
+              spanning.push({ tenant, labels, fingerprint, ref, version: reader.version });
           }
       } catch (error) {
         if (!(error instanceof Corrupt)) throw error;
         await this.report("damaged", key, error.message);
       }
     }
-    return chunks;
+    return { chunks, spanning };
   }
 
   async copyUnindexed(): Promise<void> {

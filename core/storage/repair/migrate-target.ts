@@ -76,11 +76,11 @@ export async function writeTargetIndex(
  * Uploads the file and returns its key. The key's timestamp comes from the content, so a rerun
  * finds the existing file. If a different file has that key, the next second is tried.
  */
-async function putIndex(
+export async function putIndex(
   table: string,
   tenant: string,
   bytes: Uint8Array,
-  { target, codecs }: WriteDeps,
+  { target, codecs }: { target: Pick<MigrateTarget, "objects" | "indexPrefix">; codecs: Codecs },
 ): Promise<string> {
   const reader = IndexReader.open(bytes);
   for (let seconds = Math.floor(reader.throughMs / 1000); ; seconds++) {
