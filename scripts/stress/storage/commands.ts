@@ -18,6 +18,7 @@ import { adoptTables, findUnreadTables } from "../../../core/storage/compactor/u
 import { appliedRequests } from "../../../core/storage/deletes/bucket-request-store.ts";
 import { filtersByTenant } from "../../../core/storage/deletes/filter.ts";
 import { rebuildIndex } from "../../../core/storage/repair/rebuild.ts";
+import { verifyBucket } from "../../../core/storage/repair/verify.ts";
 import type { CommandContext } from "./deployment.ts";
 import { INDEX_PREFIX } from "./environment.ts";
 
@@ -63,6 +64,19 @@ export async function runRebuild(
     onFinding: () => {},
   });
   await adoptTables(unread);
+}
+
+export async function hasMissingChunks(context: CommandContext): Promise<boolean> {
+  let isMissing = false;
+  await verifyBucket({
+    ...context,
+    store: context.objects,
+    indexPrefix: INDEX_PREFIX,
+    graceMs: Infinity,
+    sample: { share: 1, seed: 0 },
+    onFinding: ({ kind }) => void (isMissing ||= kind === "missing"),
+  });
+  return isMissing;
 }
 
 /** Stores two small chunks for each of some streams. Returns a function that indexes them. */

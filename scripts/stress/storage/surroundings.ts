@@ -6,7 +6,7 @@
 import { DAY_MS } from "../../../core/model/schema.ts";
 import { literalTenant } from "../../../core/model/tenant.ts";
 import { StoreIdentity } from "../../../core/storage/store/identity.ts";
-import { runMigrate, storeHistory } from "./commands.ts";
+import { hasMissingChunks, runMigrate, storeHistory } from "./commands.ts";
 import { PASS_INTERVAL_MS, RETENTION_MS, RIGHT_INDEX, type Server } from "./deployment.ts";
 import { HOUR_MS, LaggingBucket, MINUTE_MS, NO_FAULTS } from "./environment.ts";
 import { type Operator, rebuildAndStart, restartWith, stop } from "./operator.ts";
@@ -110,7 +110,11 @@ const SUBJECTS = {
     await ledger.keepBusy(HANDOVER_MS, { pushes: false });
     await stop(operator);
     server.index = RIGHT_INDEX;
-    await rebuildAndStart(operator, { replace: false });
+    // As the manual says, `--replace` is for a wrong compactor that has left chunks missing.
+    const replace =
+      server.roles.includes("compactor") &&
+      (await hasMissingChunks(deployment.openCommand("verify")));
+    await rebuildAndStart(operator, { replace });
   },
 
   /** The tenants owe their period to overrides, and `retention_confirm` has stayed in the file. */
