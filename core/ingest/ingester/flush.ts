@@ -336,6 +336,8 @@ export class Flusher {
       if (stored.generation !== generation) await putChunk(stored, sink, clock);
       stored.generation = generation;
     }
+    // The check after the upload is not enough, because a crash can come between the two.
+    await this.#restoreDeletedChunks();
     await sink.uploadIndex();
     if (await this.#restoreDeletedChunks()) await sink.uploadIndex();
     if (sink.generation !== generation) throw new Unavailable("the store changed during a flush");

@@ -169,3 +169,26 @@ for (const kind of ["replayed", "late"])
     assert.deepEqual(await listKeys(objects, `${SINGLE_TENANT}/`), sweptKeys);
     assert.deepEqual(await countVolume(server), { entries: 1, chunks: 1 });
   });
+
+test("a replayed chunk that the compactor has deleted is stored again before an index lists it", async () => {
+  const objects = new MemoryObjectStore();
+  const deps = { disk: new SimDisk({ seed: 1 }), objects, clock: new SimClock(START) };
+  await push(await boot(deps), 1);
+  deps.disk.crash("process");
+  const { flusher } = (await boot(deps)).lifecycle;
+  const listChunks = () => listKeys(objects, `${SINGLE_TENANT}/`);
+  const put = objects.put.bind(objects);
+  let isSwept = false;
+  const chunksAtIndexUpload: number[] = [];
+  objects.put = async (key, ...rest) => {
+    if (key.startsWith("index/")) chunksAtIndexUpload.push((await listChunks()).length);
+    const result = await put(key, ...rest);
+    if (key.startsWith(`${SINGLE_TENANT}/`) && !isSwept) {
+      isSwept = true;
+      await objects.delete(key);
+    }
+    return result;
+  };
+  await flusher.sweep({ force: true });
+  assert.deepEqual(chunksAtIndexUpload, [1]);
+});
