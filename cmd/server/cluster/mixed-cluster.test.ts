@@ -180,6 +180,7 @@ test("an ingester gives Loki queriers the labels and sizes of recently flushed c
       // The index stores sizes in whole KiB, so the 10,000 pushed bytes count as 10 KiB.
       bytes: 10240,
       entries: 10,
+      sizes: undefined,
     });
     assert.deepEqual((await callUnary(peer, QUERIER.volume, request, AS_LOKI)).volumes, [
       { name: '{app="a"}', volume: 10240 },
