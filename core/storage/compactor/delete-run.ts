@@ -25,6 +25,7 @@ import type { Logger } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { type ChunkName, parseChunkKey } from "../chunk/keys.ts";
 import { type DeleteCounts, DeleteFilter } from "../deletes/filter.ts";
+import { requestKey } from "../deletes/request.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
 import {
   type ChunkOutcome,
@@ -351,9 +352,4 @@ function sortRequests(requests: readonly DeleteRequest[]): DeleteRequest[] {
       a.createdMs - b.createdMs ||
       (requestKey(a) < requestKey(b) ? -1 : 1),
   );
-}
-
-/** The key is unique because tenant IDs cannot contain slashes. */
-function requestKey({ tenant, id, part }: DeleteRequest): string {
-  return `${tenant}/${id}/${part}`;
 }

@@ -7,7 +7,7 @@ import type { Labels } from "../../model/labels.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { msToNs } from "../../model/time.ts";
 import { filtersByTenant } from "./filter.ts";
-import { requestId } from "./request.ts";
+import { requestId, requestKey } from "./request.ts";
 
 /** The time range of the lines that WAL replay restored to one stream. */
 export interface ReplayedRange {
@@ -48,11 +48,12 @@ export function withoutPendingRepetitions<T extends DeleteRequest>(
   complete: readonly T[],
   all: readonly DeleteRequest[],
 ): T[] {
-  const toName = ({ tenant, id, part }: DeleteRequest) => `${tenant}/${id}/${part}`;
   const toContent = ({ tenant, startMs, endMs, createdMs, query }: DeleteRequest) =>
     `${tenant}/${startMs}/${endMs}/${createdMs}/${query}`;
-  const names = new Set(complete.map(toName));
-  const pending = all.filter((other) => other.status === "received" && !names.has(toName(other)));
+  const names = new Set(complete.map(requestKey));
+  const pending = all.filter(
+    (other) => other.status === "received" && !names.has(requestKey(other)),
+  );
   const contents = new Set(pending.map(toContent));
   return complete.filter((request) => !contents.has(toContent(request)));
 }

@@ -141,3 +141,8 @@ function split(startMs: number, endMs: number, intervalMs: number): [number, num
   }
   return parts;
 }
+
+/** The key is unique because tenant IDs cannot contain slashes. */
+export function requestKey({ tenant, id, part }: DeleteRequest): string {
+  return `${tenant}/${id}/${part}`;
+}
