@@ -6,6 +6,7 @@ import { portableSearch } from "../../../lib/bytes/search.ts";
 import { MemoryBudget } from "../../../lib/concurrency/memory-budget.ts";
 import { fingerprint } from "../../../lib/labels/fingerprint.ts";
 import { createLabels } from "../../../lib/labels/labels.ts";
+import { resetStreamNumbers } from "../../../lib/labels/stream-numbers.ts";
 import { filterPass } from "../../../lib/labels/stream-pass.ts";
 import { configureFastPaths, takeFastPathUses } from "../../../model/fast-paths.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
@@ -27,6 +28,8 @@ afterEach(() => configureFastPaths(""));
 
 /** Timestamps are whole seconds, so that many streams tie at a query's limit. */
 async function setUp({ streams, queryBytes }: { streams: number; queryBytes: number }) {
+  // The process-wide table would still hold the parsed labels of an earlier test's streams.
+  resetStreamNumbers();
   const ingesters = new TestIngesters(3, { now: NOW });
   const { clock, limits, source } = ingesters;
   Object.assign(limits, { maxGlobalStreamsPerUser: 0 });
