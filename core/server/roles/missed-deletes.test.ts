@@ -2,11 +2,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { DeleteRequest } from "../../model/delete-request.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { msToNs } from "../../model/time.ts";
 import { Pods, STREAMS } from "./testing/pods.ts";
 
 const MINUTE_MS = 60_000;
+const REQUEST_ID = "0000abcd";
 
 /** Returns a cluster whose members have failed to upload their chunks for two minutes. */
 async function startInOutage(): Promise<Pods> {
@@ -24,13 +26,15 @@ async function startInOutage(): Promise<Pods> {
   return pods;
 }
 
-test("a delete request that was applied during an outage is repeated for the lines that waited", async () => {
-  const pods = await startInOutage();
+const NO_LINES = { linesMatched: 0, linesRemoved: 0, chunksRemoved: 0, chunksRewritten: 0 };
+
+/** Applies a request for all lines as another process would, ends the outage, and flushes. */
+async function deleteAndRecover(pods: Pods): Promise<void> {
   const { requests } = pods.members[0]!.running!.server;
   const nowMs = pods.cluster.clock.nowMs();
   const request = {
     tenant: SINGLE_TENANT,
-    id: "0000abcd",
+    id: REQUEST_ID,
     part: 0,
     query: '{app="x"}',
     startMs: nowMs - 120 * MINUTE_MS,
@@ -40,11 +44,38 @@ test("a delete request that was applied during an outage is repeated for the lin
   } as const;
   pods.members[0]!.failsUploads = false;
   await pods.run(requests.add([request]));
-  const counts = { linesMatched: 0, linesRemoved: 0, chunksRemoved: 0, chunksRewritten: 0 };
-  await pods.run(requests.markRewritten(request, { processedMs: nowMs, ...counts }));
+  await pods.run(requests.markRewritten(request, { processedMs: nowMs, ...NO_LINES }));
   for (const member of pods.members) member.failsUploads = false;
   await pods.wait(4 * MINUTE_MS);
   await pods.flush();
+}
+
+test("a delete request that was applied during an outage is repeated for the lines that waited", async () => {
+  const pods = await startInOutage();
+  await deleteAndRecover(pods);
+  assert.deepEqual(await pods.listStored(), []);
+});
+
+test("a repetition that is applied before the flush is noticed, also if it finishes meanwhile", async () => {
+  const pods = await startInOutage();
+  for (const { running } of pods.members) {
+    const { requests } = running!.server;
+    const [add, list] = [requests.add.bind(requests), requests.list.bind(requests)];
+    const receipt = () => ({ processedMs: pods.cluster.clock.nowMs(), ...NO_LINES });
+    let first: DeleteRequest | undefined;
+    requests.add = async (parts) => {
+      await add(parts);
+      if (first !== undefined || parts[0]!.id === REQUEST_ID) return;
+      first = parts[0]!;
+      await requests.markRewritten(first, receipt());
+    };
+    requests.list = async (tenant) => {
+      const listed = await list(tenant);
+      if (first) await requests.process(first.tenant, first.id, first.part, receipt());
+      return listed;
+    };
+  }
+  await deleteAndRecover(pods);
   assert.deepEqual(await pods.listStored(), []);
 });
 

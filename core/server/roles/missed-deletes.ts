@@ -120,10 +120,10 @@ export class MissedDeletes {
     const { config, clock } = this.#context;
     if (!sharesRings(config)) return;
     if (!(await this.#ports.flush(repeated))) throw new Unavailable("they could not be flushed");
-    const requests = await this.#ports.openRequests();
-    const processed = (await requests.list()).filter(({ status }) => status === "processed");
-    const tooEarly = [...(await requests.rewritten()), ...processed].filter((applied) =>
-      repeated.some(({ tenant, id }) => tenant === applied.tenant && id === applied.id),
+    const tooEarly = (await this.#listRequests()).filter(
+      ({ tenant, id, status, receipt }) =>
+        (status === "processed" || receipt !== undefined) &&
+        repeated.some((request) => request.tenant === tenant && request.id === id),
     );
     await this.#add(repeatedRequests(tooEarly, ranges, Math.floor(clock.nowMs())));
   }
@@ -154,11 +154,19 @@ export class MissedDeletes {
       const deletesPhysically = limits.forTenant(tenant).deletionMode === "filter-and-delete";
       return isOver && sharesRings(config) && deletesPhysically && createdMs < processableBeforeMs;
     };
-    const requests = await this.#ports.openRequests();
-    const missed = [...(await requests.rewritten()), ...(await requests.list())].filter(isMissed);
+    const missed = (await this.#listRequests()).filter(isMissed);
     const repeated = repeatedRequests(missed, ranges, Math.floor(unixMs));
     await this.#add(repeated);
     return repeated;
+  }
+
+  /**
+   * Lists the applied requests with their receipts, and then all. In the other order, one that
+   * finishes between the two calls would seem not to be applied. A damaged request is left out.
+   */
+  async #listRequests(): Promise<DeleteRequest[]> {
+    const requests = await this.#ports.openRequests();
+    return [...(await requests.rewritten()), ...(await requests.list())];
   }
 
   async #add(repeated: readonly DeleteRequest[]): Promise<void> {
