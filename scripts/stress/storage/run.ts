@@ -14,6 +14,7 @@ import type { Querier } from "../../../core/query/engine/querier.ts";
 import { queryLines } from "../../../core/server/roles/testing/line-queries.ts";
 import { AMPLE_BUDGET_BYTES } from "../../../core/server/roles/testing/sim-server.ts";
 import { parseRequestKey } from "../../../core/storage/deletes/request-objects.ts";
+import { LISTING_MS } from "../../../core/storage/store/index/listings.ts";
 import { parseListing, partitionPrefix } from "../../../core/storage/store/segments/keys.ts";
 import {
   Deployment,
@@ -223,6 +224,8 @@ class StorageRun {
       await clock.advance(MINUTE_MS);
     if (isOperating) this.#recordViolation("no recovery", "the operator did not finish");
     await this.#recover();
+    // Other processes see the lines that the last pass restored once their listings have expired.
+    if (this.#allowsIncompleteResults) await clock.advance(2 * LISTING_MS);
     this.#allowsIncompleteResults = false;
     await this.#audit();
     await this.#auditDiskCaches();
