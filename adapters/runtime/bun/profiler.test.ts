@@ -79,3 +79,37 @@ test("collectStacks() returns each sampled stack, innermost frame first", () => 
   ]);
   assert.deepEqual(collectStacks([]), []);
 });
+
+test("a running profile does not keep the data of the closures that it has sampled", async () => {
+  const { promise: sleeping, resolve: onSleep } = Promise.withResolvers<void>();
+  const wakeUps: (() => void)[] = [];
+  const sleep = () =>
+    new Promise<void>((wakeUp) => {
+      wakeUps.push(wakeUp);
+      onSleep();
+    });
+  const stop = new AbortController();
+  const profiling = bunProfiler({ ...systemClock, sleep }).cpu(60_000, stop.signal);
+  await sleeping;
+  const sampled = Array.from({ length: 20 }, runClosure);
+  wakeUps.shift()!();
+  await systemClock.sleep(50);
+  Bun.gc(true);
+  const retained = sampled.filter((data) => data.deref() !== undefined).length;
+  const isRunning = wakeUps.length > 0;
+  stop.abort();
+  wakeUps.shift()?.();
+  const { stacks } = await profiling;
+  assert.ok(isRunning, "the profile had one interval");
+  assert.ok(retained < 5, `${retained} of 20 are retained`);
+  assert.ok(stacks.some(({ frames }) => frames.some(({ name }) => name === "runClosure")));
+});
+
+function runClosure(): WeakRef<number[]> {
+  const data = [0];
+  const spinOnData = () => {
+    for (const endMs = performance.now() + 25; performance.now() < endMs; ) data[0]!++;
+  };
+  spinOnData();
+  return new WeakRef(data);
+}

@@ -9,6 +9,11 @@ import type { Frame, HeapProfile, Profiler, SampledStack } from "../../../core/p
 
 /** 100 samples per second, as in Go. */
 const PERIOD_US = 10_000;
+/**
+ * Until a profile stops, the engine keeps each sampled closure alive, with all that it refers to. On
+ * a busy server that is hundreds of megabytes a minute, so a profile is taken in intervals.
+ */
+const INTERVAL_MS = 1000;
 
 export function bunProfiler(clock: Clock): Profiler {
   let busy = false;
@@ -23,10 +28,15 @@ export function bunProfiler(clock: Clock): Profiler {
         try {
           await session.post("Profiler.enable");
           await session.post("Profiler.setSamplingInterval", { interval: PERIOD_US });
-          await session.post("Profiler.start");
-          await clock.sleep(ms, signal);
-          const { profile } = await session.post("Profiler.stop");
-          return { periodUs: PERIOD_US, stacks: collectStacks(profile.nodes) };
+          const stacks = new Map<string, SampledStack>();
+          const endMs = clock.ticksMs() + ms;
+          do {
+            await session.post("Profiler.start");
+            await clock.sleep(Math.min(INTERVAL_MS, endMs - clock.ticksMs()), signal);
+            const { profile } = await session.post("Profiler.stop");
+            addStacks(stacks, collectStacks(profile.nodes));
+          } while (clock.ticksMs() < endMs && !signal.aborted);
+          return { periodUs: PERIOD_US, stacks: [...stacks.values()] };
         } finally {
           session.disconnect();
         }
@@ -46,6 +56,13 @@ export function bunProfiler(clock: Clock): Profiler {
       return { sizes, objects: Object.entries(stats.objectTypeCounts) };
     },
   };
+}
+
+function addStacks(totals: Map<string, SampledStack>, stacks: readonly SampledStack[]): void {
+  for (const { frames, count } of stacks) {
+    const key = JSON.stringify(frames);
+    totals.set(key, { frames, count: count + (totals.get(key)?.count ?? 0) });
+  }
 }
 
 /** Node and Deno report sizes but no object counts. */
