@@ -8,7 +8,8 @@ import { collectGarbage } from "../adapters/runtime/bun/gc.ts";
 import { serveTasks } from "../adapters/runtime/bun/thread-pool.ts";
 import { Unavailable } from "../core/model/errors.ts";
 import type { Encoding } from "../core/ports/codecs.ts";
-import { type GroupTask, runGroupTask } from "../core/storage/segment/memory-group-task.ts";
+import { runGroupTask } from "../core/storage/segment/memory-group-task.ts";
+import { type SentGroupTask, SourceReceiver } from "../core/storage/segment/retained-sources.ts";
 import {
   type BuildInput,
   type SegmentBuild,
@@ -22,7 +23,7 @@ import { maxIndexedChunkBytes } from "./platform/memory.ts";
  * compression.
  */
 export type BackgroundTask =
-  | GroupTask
+  | SentGroupTask
   | {
       readonly kind: "compress";
       readonly encoding: Encoding;
@@ -43,13 +44,34 @@ export type BackgroundTask =
  */
 const IDLE_MS = 10_000;
 const LARGE_GROUP_ROWS = 16_384;
+/** The next task of a merge usually follows at once, or after one cut. */
+const SOURCE_RETENTION_MS = 1000;
 
 /** The segment builds in progress, by ID. */
 const builds = new Map<number, SegmentBuild>();
 let idleTimer: ReturnType<typeof setTimeout> | undefined;
+const sources = new SourceReceiver();
+let sourceTimer: ReturnType<typeof setTimeout> | undefined;
+
+async function buildGroup(sent: SentGroupTask) {
+  const task = sources.restore(sent);
+  try {
+    return task && (await runGroupTask(task, () => {}));
+  } finally {
+    if (sent.sources.length > 0) {
+      clearTimeout(sourceTimer);
+      sourceTimer = setTimeout(dropSources, SOURCE_RETENTION_MS);
+    }
+  }
+}
+
+function dropSources(): void {
+  sources.clear();
+  collectGarbage(true);
+}
 
 async function runTask(task: BackgroundTask): Promise<unknown> {
-  if (task.kind === "group") return await runGroupTask(task, () => {});
+  if (task.kind === "group") return await buildGroup(task);
   // The task doubles as the compression options, through its `hard` field.
   if (task.kind === "compress") return await bunCodecs.compress(task.encoding, task.bytes, task);
   if (task.kind === "cancel") return builds.delete(task.build);

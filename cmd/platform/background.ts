@@ -9,7 +9,8 @@ import { FAST_PATHS } from "../../core/model/fast-paths.ts";
 import type { Encoding } from "../../core/ports/codecs.ts";
 import type { BuiltSegment } from "../../core/storage/segment/builder.ts";
 import type { MemoryGroupData } from "../../core/storage/segment/memory-group.ts";
-import type { GroupTask, OffloadGroupTask } from "../../core/storage/segment/memory-group-task.ts";
+import type { OffloadGroupTask } from "../../core/storage/segment/memory-group-task.ts";
+import { type SentGroupTask, SourceSender } from "../../core/storage/segment/retained-sources.ts";
 import { type SegmentBuild, startInlineBuild } from "../../core/storage/store/segments/build.ts";
 import type { BackgroundTask } from "../background-thread.ts";
 import { maxIndexedChunkBytes } from "./memory.ts";
@@ -40,7 +41,7 @@ const compressorThreads = new ThreadPool<BackgroundTask, Uint8Array>({
   niceness: 12,
 });
 // Queries wait for the index of recent lines, so it does not queue behind the builder's long tasks.
-const indexerThread = new ThreadPool<GroupTask, MemoryGroupData>({
+const indexerThread = new ThreadPool<SentGroupTask, MemoryGroupData | undefined>({
   program: threadProgram("background-thread"),
   role: "background",
   maxThreads: 1,
@@ -52,12 +53,13 @@ let lastBuildId = 0;
 export const offloadIndexing = HAS_THREADS && maxPoolThreads() > 1 ? createIndexer() : undefined;
 
 function createIndexer(): OffloadGroupTask {
+  const sender = new SourceSender((task) => indexerThread.run(task));
   let isStarted = false;
   return (task) => {
     // Once the thread runs, it takes small tasks too, or both threads would compile the indexer.
     isStarted ||=
       task.batches.length > 0 && task.rows >= FAST_PATHS.indexThread.thresholds.startRows;
-    return isStarted && FAST_PATHS.indexThread.take() ? indexerThread.run(task) : undefined;
+    return isStarted && FAST_PATHS.indexThread.take() ? sender.run(task) : undefined;
   };
 }
 

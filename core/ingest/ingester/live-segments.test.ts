@@ -1,4 +1,4 @@
-/** Tests how the in-memory index reads the blocks of a chunk. live-index.test.ts tests its content. */
+/** Tests how the in-memory index reads its inputs. live-index.test.ts tests its content. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rowsToBlock } from "../../../fixtures/chunk/rows.ts";
@@ -9,6 +9,8 @@ import { createLabels } from "../../lib/labels/labels.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { UnflushedChunk } from "../../storage/chunk/unflushed-chunk.ts";
+import { type OffloadGroupTask, runGroupTask } from "../../storage/segment/memory-group-task.ts";
+import { SourceReceiver, SourceSender } from "../../storage/segment/retained-sources.ts";
 import { ChunkCoverage } from "./chunk-coverage.ts";
 import { LiveSegments } from "./live-segments.ts";
 import { SegmentStorage } from "./segment-storage.ts";
@@ -16,14 +18,18 @@ import { Stream } from "./stream.ts";
 
 const TIME = 1_700_000_000_000_000_000n;
 
-test("indexing a spilled chunk reads its part once", async () => {
-  const builder = new UnflushedChunk({
+function createChunk(): UnflushedChunk {
+  const sizes = { blockSize: 1 << 10, targetSize: 1 << 20 };
+  return new UnflushedChunk({
     format: 4,
     encoding: ENCODINGS.snappy,
     codecs: portableCodecs,
-    blockSize: 1 << 10,
-    targetSize: 1 << 20,
+    ...sizes,
   });
+}
+
+test("indexing a spilled chunk reads its part once", async () => {
+  const builder = createChunk();
   builder.append(rowsToBlock([[TIME, "line"]]), 0);
   await builder.freeze();
   const [part] = builder.parts!.list;
@@ -44,4 +50,45 @@ test("indexing a spilled chunk reads its part once", async () => {
 
   assert.equal(coverage.runs[0]?.rows, 1);
   assert.equal(reads, 1);
+});
+
+/** Makes four cuts of 21,000 rows, and regroups them into several segments. */
+async function regroup(offload?: OffloadGroupTask) {
+  const clock = new SimClock(TIME, 0);
+  const pacer = new Pacer(clock);
+  const storage = new SegmentStorage({ memory: new MemoryBudget().holder("live_segments"), clock });
+  const segments = new LiveSegments(storage, offload);
+  const chunks = Array.from({ length: 1000 }, (_, pod) => {
+    const stream = { labels: [], labelText: `{pod="${pod}"}`, fingerprint: 1n };
+    return { builder: createChunk(), coverage: new ChunkCoverage(stream, TIME) };
+  });
+  for (let cut = 0; cut < 4; cut++) {
+    for (const [pod, { builder, coverage }] of chunks.entries()) {
+      const start = TIME + BigInt(cut) * 1_000_000_000n;
+      const rows = rowsToBlock(
+        Array.from({ length: 21 }, (_, row) => [start + BigInt(row), `n=${pod % 7} r=${row}`]),
+      );
+      for (let row = 0; row < rows.rows; row++) builder.append(rows, row);
+      coverage.noteAppended(start, 0);
+    }
+    await segments.cut(chunks, pacer);
+  }
+  await segments.merge(pacer, async () => {});
+  const { list } = segments;
+  const reservedBytes = list.reduce((sum, segment) => sum + segment.reservedBytes, 0);
+  assert.equal(storage.memory.usedBytes, reservedBytes);
+  return list.map(({ group }) => group.data);
+}
+
+test("a merge on another thread gets each source once, or again if the thread has dropped it", async () => {
+  const receiver = new SourceReceiver();
+  const sentSources: number[] = [];
+  const sender = new SourceSender(async (sent) => {
+    if (sent.sources.length > 0) sentSources.push(sent.sources.filter(({ data }) => data).length);
+    if (sentSources.length === 3) receiver.clear();
+    const task = receiver.restore(structuredClone(sent));
+    return task && (await runGroupTask(task, () => {}));
+  });
+  assert.deepEqual(await regroup((task) => sender.run(task)), await regroup());
+  assert.deepEqual(sentSources, [4, 0, 0, 4]);
 });

@@ -92,7 +92,7 @@ export class LiveSegments {
         pending = pending.filter(({ coverage }) => draft.omitted.delete(coverage));
       }
     } finally {
-      draft.reset();
+      draft.release();
     }
   }
 
@@ -186,7 +186,7 @@ export class LiveSegments {
         for (const segment of inputs) if (segment.mustRewrite) segment.uncover();
       throw error;
     } finally {
-      draft.reset();
+      draft.release();
     }
   }
 
@@ -234,7 +234,16 @@ interface DraftOrigin {
   readonly purges: number;
 }
 
-/** A segment under construction. It reserves its builder's memory until `finish` or `reset`. */
+interface LoadedSource {
+  readonly data: MemoryGroupData;
+  /** What its copies on both threads take. */
+  readonly bytes: number;
+}
+
+/**
+ * A segment under construction. It reserves its builder's memory until `finish`, and that of a
+ * merge's sources until the next `finish` or `release`.
+ */
 class SegmentDraft {
   readonly origin: DraftOrigin;
   /** The chunks of which a finished segment lacks rows that were added. */
@@ -248,7 +257,9 @@ class SegmentDraft {
   /** The time of the first row. */
   #originMs: number | undefined;
   #runs = new Map<ChunkCoverage, DraftRun>();
-  readonly #loaded = new Map<LiveSegment, MemoryGroupData>();
+  #loaded = new Map<LiveSegment, LoadedSource>();
+  /** The sources of the previous segment, most of which the next one has too. */
+  #previous = new Map<LiveSegment, LoadedSource>();
   #loadedBytes = 0;
 
   constructor(
@@ -308,7 +319,7 @@ class SegmentDraft {
   /** Copies a run of another segment. Check `hasRoomFor` first. */
   async addRun(coverage: ChunkCoverage, run: Run): Promise<void> {
     const { segment, group, firstRow, rows } = run;
-    const data = this.#loaded.get(segment) ?? (await this.#load(segment));
+    const { data } = this.#loaded.get(segment) ?? (await this.#load(segment));
     this.#reserve(rows, (group.lineBytes * rows) / group.rows);
     this.#builder.addRange(data, firstRow, firstRow + rows);
     const copy = this.#extendRun(coverage, rows, run.minTime, run.maxTime);
@@ -316,26 +327,33 @@ class SegmentDraft {
     await this.#pacer.step();
   }
 
-  async #load(segment: LiveSegment): Promise<MemoryGroupData> {
+  async #load(segment: LiveSegment): Promise<LoadedSource> {
+    const source = this.#previous.get(segment) ?? (await this.#read(segment));
+    this.#loaded.set(segment, source);
+    this.#loadedBytes += source.bytes;
+    return source;
+  }
+
+  async #read(segment: LiveSegment): Promise<LoadedSource> {
     const { group } = segment;
     const copies = Number(group.data === undefined) + Number(this.#offload !== undefined);
-    this.#storage.reserve(this.#memory, copies * group.dataBytes);
-    this.#loadedBytes += copies * group.dataBytes;
+    const bytes = copies * group.dataBytes;
+    this.#storage.reserve(this.#memory, bytes);
     const data = await group.load().catch((error) => {
       // The next cut rebuilds the segment from the text.
       segment.uncover();
       throw error;
     });
-    this.#loaded.set(segment, data);
-    return data;
+    return { data, bytes };
   }
 
   async finish() {
     const task = this.#builder.finish();
+    this.#previous = this.#loaded;
     const data = await (this.#offload?.(task) ?? runGroupTask(task, () => this.#pacer.step()));
     const built = { group: new MemoryGroup(data), runs: this.#runs };
     if (built.group.rows < task.rows) this.#truncate(built.group.rows);
-    this.reset();
+    this.#startNextSegment();
     return built;
   }
 
@@ -353,12 +371,17 @@ class SegmentDraft {
     }
   }
 
-  reset(): void {
+  /** The draft must not be used afterwards. */
+  release(): void {
     this.#memory.resize(0);
+  }
+
+  #startNextSegment(): void {
+    this.#memory.resize(this.#loadedBytes);
     this.#builder = new GroupTaskBuilder();
     this.#originMs = undefined;
     this.#runs = new Map();
-    this.#loaded.clear();
+    this.#loaded = new Map();
     this.#loadedBytes = 0;
   }
 
