@@ -3,7 +3,7 @@
  * those and scan only the rest.
  *
  * The ingester indexes recent entries in batches. Each batch becomes a `LiveSegment`, with entries
- * of many chunks. The entries of one chunk in one segment are a `Run`. A chunk's `ChunkCoverage`
+ * of many chunks. Consecutive entries of one chunk in a segment are a `Run`. A chunk's `ChunkCoverage`
  * lists its runs, which together hold exactly its distinct entries up to some millisecond
  * (timestamps are rounded up). The later, unindexed entries are the chunk's tail.
  *
@@ -98,7 +98,7 @@ export interface Generation {
 export class LiveSegment {
   readonly group: MemoryGroup;
   readonly generation: Generation;
-  /** The chunks that have a run in this segment, or once had. */
+  /** The chunk of each run that this segment has, or once had. */
   readonly chunks: readonly ChunkCoverage[];
   /** The number of runs that are in use, and of their rows. */
   usedRuns = 0;

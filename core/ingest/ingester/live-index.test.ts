@@ -344,6 +344,40 @@ test("large segments with a few lines of every stream are regrouped by stream", 
   assert.equal(await testbed.coveredRows(), 4 * apps.length);
 });
 
+test("a regrouping reads no other segment, though it has runs between those of the inputs", async () => {
+  const testbed = new Testbed({ chunkEncoding: "none", chunkTargetSize: 64 << 20 });
+  const apps = times(40, (index) => `app-${index}`);
+  const padded = (n: number, bytes: number) => ({ ...entry(10 * n), line: "#".repeat(bytes) });
+  const cutAll = async (n: number) => {
+    for (const app of apps) await testbed.push(app, [padded(n, MAX_LINE_BYTES / 64)]);
+    await testbed.index();
+  };
+  for (const n of [0, 1]) await cutAll(n);
+  // One long run makes a large segment that needs no regrouping.
+  await testbed.push(
+    apps[0]!,
+    times(64, (n) => padded(2 + n, MAX_LINE_BYTES / 100)),
+  );
+  await testbed.index();
+  const longRun = (await testbed.runs())[2]!;
+  for (const n of [100, 101]) await cutAll(n);
+  await testbed.index();
+
+  const [span] = await testbed.spans();
+  const { runs } = span!.indexed!;
+  assert.deepEqual(
+    runs.map(({ rows }) => rows),
+    [2, 64, 2],
+  );
+  assert.equal(runs[1], longRun);
+  assert.equal(runs[0]!.group, runs[2]!.group);
+  assert.equal((await testbed.runs()).length, apps.length + 2);
+  const text = await readText(span!);
+  assert.deepEqual(await readText(span!.indexed!.select([[1], [], [0]])), [text[1], text[66]]);
+  const { baseMs, offsets } = await runs[2]!.group.timestamps(access);
+  assert.equal(baseMs + offsets[runs[2]!.firstRow]!, Number.parseInt(text[66]!, 10));
+});
+
 test("a tenant with few new lines is not indexed until it is queried", async () => {
   const testbed = new Testbed();
   await testbed.push("a", times(10, entry));

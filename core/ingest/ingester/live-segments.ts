@@ -14,7 +14,7 @@ import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import { lineBytes, sumRows } from "../../model/block.ts";
 import { MemoryExhausted } from "../../model/errors.ts";
-import { getOrInsert, groupBy } from "../../model/maps.ts";
+import { groupBy } from "../../model/maps.ts";
 import { nsToMsCeil } from "../../model/time.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import { computeTimeBounds, groupOverlappingBlocks } from "../../storage/chunk/merge.ts";
@@ -36,6 +36,7 @@ import {
   LiveSegment,
   lastCoveredMs,
   type Run,
+  type RunBounds,
   startOfMs,
 } from "./chunk-coverage.ts";
 import { readMerged } from "./chunk-span.ts";
@@ -159,10 +160,9 @@ export class LiveSegments {
     betweenSegments: () => Promise<void>,
   ): Promise<void> {
     const inputSet = new Set(inputs);
-    const isInput = ({ segment }: Run) => inputSet.has(segment);
-    // A run in between is copied too, since the result must be consecutive.
-    const selectRuns = ({ runs }: ChunkCoverage) =>
-      runs.slice(runs.findIndex(isInput), runs.findLastIndex(isInput) + 1);
+    const selectRuns = ({ runs }: ChunkCoverage) => runs.filter((run) => inputSet.has(run.segment));
+    // The runs of each generation are in the order of the chunks, so one of its segments is in use.
+    const minSources = new Set(inputs.map((segment) => segment.generation)).size;
     const chunks = [...new Set(inputs.flatMap(({ chunks }) => chunks))].sort(byLabels);
     const isBusy = (coverage: ChunkCoverage) =>
       generation.level === 1 && sumRows(selectRuns(coverage)) >= BUSY_CHUNK_ROWS;
@@ -171,7 +171,7 @@ export class LiveSegments {
       for (const similar of groupBy(chunks, isBusy).values()) {
         for (const coverage of similar) {
           for (const run of selectRuns(coverage)) {
-            if (!draft.hasRoomFor(run)) {
+            if (!draft.hasRoomFor(run, minSources)) {
               await this.#publish(draft, inputSet);
               await betweenSegments();
             }
@@ -198,13 +198,14 @@ export class LiveSegments {
     if (draft.isEmpty) return;
     const { group, runs } = await draft.finish();
     const { generation, purges } = draft.origin;
-    const segment = new LiveSegment({ group, generation, chunks: [...runs.keys()] }, this.#remove);
+    const chunks = runs.map(({ coverage }) => coverage);
+    const segment = new LiveSegment({ group, generation, chunks }, this.#remove);
     this.#storage.add(segment);
     const firstInput = this.#segments.findIndex((other) => inputs?.has(other));
     this.#segments.splice(firstInput < 0 ? this.#segments.length : firstInput, 0, segment);
-    for (const [coverage, run] of runs) {
-      if (run.sources === undefined) coverage.addRun(segment, run);
-      else coverage.replaceRuns(run.sources, segment, run);
+    for (const run of runs) {
+      if (run.sources === undefined) run.coverage.addRun(segment, run);
+      else run.coverage.replaceRuns(run.sources, segment, run);
     }
     // All of its runs may have been invalidated while the segment was built.
     if (segment.usedRuns === 0) this.#remove(segment);
@@ -220,6 +221,7 @@ export class LiveSegments {
 }
 
 interface DraftRun {
+  readonly coverage: ChunkCoverage;
   readonly firstRow: number;
   rows: number;
   readonly minTime: bigint;
@@ -256,7 +258,7 @@ class SegmentDraft {
   #maxRows = MAX_ROWS;
   /** The time of the first row. */
   #originMs: number | undefined;
-  #runs = new Map<ChunkCoverage, DraftRun>();
+  #runs: DraftRun[] = [];
   #loaded = new Map<LiveSegment, LoadedSource>();
   /** The sources of the previous segment, most of which the next one has too. */
   #previous = new Map<LiveSegment, LoadedSource>();
@@ -276,11 +278,13 @@ class SegmentDraft {
   }
 
   get isEmpty(): boolean {
-    return this.#runs.size === 0;
+    return this.#runs.length === 0;
   }
 
-  hasRoomFor({ segment, rows, firstMs, lastMs }: Run): boolean {
-    if (this.#loadedBytes >= MAX_LOADED_BYTES && !this.#loaded.has(segment)) return false;
+  /** With fewer than `minSources`, however large they are, every chunk might end a segment. */
+  hasRoomFor({ segment, rows, firstMs, lastMs }: Run, minSources: number): boolean {
+    const isLoadedFull = this.#loadedBytes >= MAX_LOADED_BYTES && this.#loaded.size >= minSources;
+    if (isLoadedFull && !this.#loaded.has(segment)) return false;
     return rows <= this.#countFreeRows(firstMs, lastMs);
   }
 
@@ -292,7 +296,7 @@ class SegmentDraft {
   }
 
   hasRowBefore(coverage: ChunkCoverage, timeMs: number): boolean {
-    const run = this.#runs.get(coverage);
+    const run = this.#runs.findLast((candidate) => candidate.coverage === coverage);
     return run !== undefined && nsToMsCeil(run.minTime) < timeMs;
   }
 
@@ -322,7 +326,10 @@ class SegmentDraft {
     const { data } = this.#loaded.get(segment) ?? (await this.#load(segment));
     this.#reserve(rows, (group.lineBytes * rows) / group.rows);
     this.#builder.addRange(data, firstRow, firstRow + rows);
-    const copy = this.#extendRun(coverage, rows, run.minTime, run.maxTime);
+    // The runs in between stay where they are. Their segments may be too many to load.
+    const previous = this.#runs.at(-1)?.sources?.at(-1);
+    const isNext = previous && previous.firstPosition + previous.rows === run.firstPosition;
+    const copy = this.#extendRun(coverage, run, { startsRun: !isNext });
     (copy.sources ??= []).push(run);
     await this.#pacer.step();
   }
@@ -351,8 +358,9 @@ class SegmentDraft {
     const task = this.#builder.finish();
     this.#previous = this.#loaded;
     const data = await (this.#offload?.(task) ?? runGroupTask(task, () => this.#pacer.step()));
-    const built = { group: new MemoryGroup(data), runs: this.#runs };
-    if (built.group.rows < task.rows) this.#truncate(built.group.rows);
+    const group = new MemoryGroup(data);
+    if (group.rows < task.rows) this.#truncate(group.rows);
+    const built = { group, runs: this.#runs.filter(({ rows }) => rows > 0) };
     this.#startNextSegment();
     return built;
   }
@@ -361,12 +369,12 @@ class SegmentDraft {
   #truncate(rows: number): void {
     this.#maxRows = rows;
     const omittedMs = nsToMsCeil(this.#builder.timeOf(rows));
-    for (const [coverage, run] of this.#runs) {
+    for (const run of this.#runs) {
       if (run.firstRow + run.rows <= rows) continue;
+      const { coverage } = run;
       this.omitted.add(coverage);
       run.rows = rows - run.firstRow;
-      if (run.rows <= 0) this.#runs.delete(coverage);
-      else coverage.uncoverFrom(omittedMs);
+      if (run.rows > 0) coverage.uncoverFrom(omittedMs);
       if (run.firstRow === 0 && !this.hasRowBefore(coverage, omittedMs)) coverage.stopIndexing();
     }
   }
@@ -380,7 +388,7 @@ class SegmentDraft {
     this.#memory.resize(this.#loadedBytes);
     this.#builder = new GroupTaskBuilder();
     this.#originMs = undefined;
-    this.#runs = new Map();
+    this.#runs = [];
     this.#loaded = new Map();
     this.#loadedBytes = 0;
   }
@@ -406,22 +414,24 @@ class SegmentDraft {
     const lastMs = nsToMsCeil(block.times[block.rows - 1]!);
     const rows = this.#builder.addLines(block, this.#countFreeRows(nsToMsCeil(minTime), lastMs));
     if (ownsText) release(block.text);
-    if (rows > 0) this.#extendRun(coverage, rows, minTime, block.times[rows - 1]!);
+    if (rows > 0) this.#extendRun(coverage, { rows, minTime, maxTime: block.times[rows - 1]! });
     await this.#pacer.step();
     return rows < block.rows ? block.times[rows] : undefined;
   }
 
   /** Assigns the rows that were added last to a chunk. */
-  #extendRun(coverage: ChunkCoverage, rows: number, minTime: bigint, maxTime: bigint): DraftRun {
-    const firstRow = this.#builder.rows - rows;
+  #extendRun(
+    coverage: ChunkCoverage,
+    { rows, minTime, maxTime }: Omit<RunBounds, "firstRow">,
+    { startsRun = false } = {},
+  ): DraftRun {
     this.#originMs ??= nsToMsCeil(minTime);
-    const run = getOrInsert(this.#runs, coverage, () => ({
-      firstRow,
-      rows: 0,
-      minTime,
-      maxTime,
-      sources: undefined,
-    }));
+    let run = this.#runs.at(-1);
+    if (startsRun || run?.coverage !== coverage) {
+      const firstRow = this.#builder.rows - rows;
+      run = { coverage, firstRow, rows: 0, minTime, maxTime, sources: undefined };
+      this.#runs.push(run);
+    }
     run.rows += rows;
     run.maxTime = maxTime;
     return run;
