@@ -31,6 +31,7 @@ import { mergeBlocks } from "../../storage/chunk/merge.ts";
 import { chunkInObject } from "../../storage/chunk/object.ts";
 import type { SegmentInput } from "../../storage/segment/builder.ts";
 import { MAX_LINE_BYTES, MAX_ROWS } from "../../storage/segment/memory-group-builder.ts";
+import { type OffloadGroupTask, runGroupTask } from "../../storage/segment/memory-group-task.ts";
 import { cell } from "../../storage/segment/testing/compare.ts";
 import { times } from "../../storage/segment/testing/random-text.ts";
 import { access, indexInputs } from "../../storage/segment/testing/segments.ts";
@@ -46,6 +47,11 @@ const START = 1_700_000_000_000_000_000n;
 const LONG_WAIT_MS = 61_000;
 const BUDGET_BYTES = 256 << 20;
 
+interface TestbedOptions {
+  readonly spillsIndex?: boolean;
+  readonly offloadIndexing?: OffloadGroupTask;
+}
+
 /** An ingester with an index, on a simulated clock and disk. Any logged warning fails the test. */
 class Testbed {
   readonly clock = new SimClock(START, 0);
@@ -57,7 +63,10 @@ class Testbed {
   readonly disk = new SimDisk();
   readonly spillFiles = new SpillFiles(this.disk, { clock: this.clock, meter: NOOP_METER });
 
-  constructor(settings: Partial<IngesterSettings> = {}, { spillsIndex = false } = {}) {
+  constructor(
+    settings: Partial<IngesterSettings> = {},
+    { spillsIndex = false, offloadIndexing }: TestbedOptions = {},
+  ) {
     this.ingester = new Ingester({
       clock: this.clock,
       codecs: portableCodecs,
@@ -71,6 +80,7 @@ class Testbed {
       limits: { forTenant: () => DEFAULT_LIMITS },
       settings: { ...DEFAULT_INGESTER, chunkEncoding: "snappy", ...settings },
       indexMemory: this.memory,
+      offloadIndexing,
     });
     (spillsIndex ? this.ingester : this.ingester.memory).useSpillFiles(this.spillFiles);
   }
@@ -376,6 +386,31 @@ test("a regrouping reads no other segment, though it has runs between those of t
   assert.deepEqual(await readText(span!.indexed!.select([[1], [], [0]])), [text[1], text[66]]);
   const { baseMs, offsets } = await runs[2]!.group.timestamps(access);
   assert.equal(baseMs + offsets[runs[2]!.firstRow]!, Number.parseInt(text[66]!, 10));
+});
+
+test("a merge goes on while the cut that it has started is still running", async () => {
+  const tasks: string[] = [];
+  const { promise: merged, resolve: onMerged } = Promise.withResolvers<void>();
+  const offloadIndexing: OffloadGroupTask = async (task) => {
+    const isMerge = task.sources.length > 0;
+    if (isMerge && !tasks.includes("merge")) {
+      await testbed.push("new", [entry(0)]);
+      await testbed.clock.advance(LONG_WAIT_MS);
+    } else if (!isMerge && tasks.includes("merge")) await Promise.race([merged, settle(50_000)]);
+    tasks.push(isMerge ? "merge" : "cut");
+    if (tasks.filter((name) => name === "merge").length === 3) onMerged();
+    return await runGroupTask(task, () => {});
+  };
+  const testbed: Testbed = new Testbed({ chunkEncoding: "none" }, { offloadIndexing });
+  const line = "#".repeat(MAX_LINE_BYTES / 64);
+  for (let round = 0; round < 4; round++) {
+    for (let app = 0; app < 40; app++)
+      await testbed.push(`${app}`, [{ ...entry(10 * round), line }]);
+    await testbed.index();
+  }
+  await testbed.index();
+  assert.deepEqual(tasks.slice(4), ["merge", "merge", "merge", "cut"]);
+  assert.equal(await testbed.coveredRows(), 4 * 40 + 1);
 });
 
 test("a tenant with few new lines is not indexed until it is queried", async () => {

@@ -226,10 +226,18 @@ export class LiveIndex {
         if (this.#isCutDue(other, state)) await this.#cut(other);
       this.#reportMetrics();
     };
+    // If merges waited for the cuts, a busy ingester would merge only one segment for each of them,
+    // which is too few. The runs would then fill the memory that merging needs.
+    let cuts: Promise<void> | undefined;
+    const betweenSegments = () => {
+      cuts ??= runDueCuts().finally(() => {
+        cuts = undefined;
+      });
+    };
+    const onMerged = () => meter.count("lokits_live_segment_merges_total", 1);
     try {
       for (const [week, segments] of tenant.segmentsByWeek) {
-        const merges = await segments.merge(pacer, runDueCuts);
-        if (merges > 0) meter.count("lokits_live_segment_merges_total", merges);
+        await segments.merge(pacer, { betweenSegments, onMerged });
         if (segments.list.length === 0 && !tenant.cutting) tenant.segmentsByWeek.delete(week);
       }
     } catch (err) {
@@ -238,6 +246,7 @@ export class LiveIndex {
       this.#mergesPausedUntilMs = clock.ticksMs() + MEMORY_BACKOFF_MS;
       this.#logFailure(instance, err);
     }
+    if (cuts !== undefined) await cuts;
   }
 
   /** Starts a cut, or joins the running one. */

@@ -73,7 +73,7 @@ async function regroup(offload?: OffloadGroupTask) {
     }
     await segments.cut(chunks, pacer);
   }
-  await segments.merge(pacer, async () => {});
+  await segments.merge(pacer, { betweenSegments() {}, onMerged() {} });
   const { list } = segments;
   const reservedBytes = list.reduce((sum, segment) => sum + segment.reservedBytes, 0);
   assert.equal(storage.memory.usedBytes, reservedBytes);

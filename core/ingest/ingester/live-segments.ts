@@ -49,6 +49,12 @@ export interface UncoveredChunk {
   readonly coverage: ChunkCoverage;
 }
 
+interface MergeCallbacks {
+  /** Called regularly, because a merge may take seconds. */
+  readonly betweenSegments: () => void;
+  readonly onMerged: () => void;
+}
+
 /** Blocks that overlap in time must be decoded together. Past this size they are not indexed. */
 const MAX_OVERLAPPING_BYTES = MAX_LINE_BYTES;
 /** A builder takes about this much memory for each row, plus half the size of its line. */
@@ -97,20 +103,17 @@ export class LiveSegments {
     }
   }
 
-  /**
-   * Runs the merges that are due, and returns their number. Rejects like `cut`. A merge may take
-   * seconds, so `betweenSegments` is awaited regularly.
-   */
-  async merge(pacer: Pacer, betweenSegments: () => Promise<void>): Promise<number> {
+  /** Runs the merges that are due. Rejects like `cut`. */
+  async merge(pacer: Pacer, { betweenSegments, onMerged }: MergeCallbacks): Promise<void> {
     // The bound ends the loop even if the rows of a merge do not fit into fewer segments.
     const maxMerges = this.#segments.length;
     for (let merges = 0; merges < maxMerges; merges++) {
       const merge = chooseMerge(this.#segments) ?? this.#chooseRegrouping();
-      if (merge === undefined) return merges;
-      if (merges > 0) await betweenSegments();
+      if (merge === undefined) return;
+      if (merges > 0) betweenSegments();
       await this.#mergeSegments(merge, pacer, betweenSegments);
+      onMerged();
     }
-    return maxMerges;
   }
 
   /** Frees the newest segment. Freeing an older one would invalidate the later runs as well. */
@@ -157,7 +160,7 @@ export class LiveSegments {
   async #mergeSegments(
     { inputs, generation }: Merge,
     pacer: Pacer,
-    betweenSegments: () => Promise<void>,
+    betweenSegments: () => void,
   ): Promise<void> {
     const inputSet = new Set(inputs);
     const selectRuns = ({ runs }: ChunkCoverage) => runs.filter((run) => inputSet.has(run.segment));
@@ -173,7 +176,7 @@ export class LiveSegments {
           for (const run of selectRuns(coverage)) {
             if (!draft.hasRoomFor(run, minSources)) {
               await this.#publish(draft, inputSet);
-              await betweenSegments();
+              betweenSegments();
             }
             await draft.addRun(coverage, run);
           }
