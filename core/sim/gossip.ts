@@ -40,7 +40,10 @@ export class SimGossip {
   #send(from: string, to: string, packet: Uint8Array): void {
     const { clock, link, delayMs } = this.#options;
     if (link(from, to) !== "open") return;
-    clock.after(delayMs(from, to), () => this.#handlers.get(to)?.packet(from, packet));
+    clock.after(delayMs(from, to), () => {
+      // The port may have been closed while the packet was on its way.
+      if (link(from, to) !== "refused") this.#handlers.get(to)?.packet(from, packet);
+    });
   }
 
   async #dial(from: string, to: string): Promise<GossipStream> {
