@@ -1,7 +1,7 @@
 /**
  * Sends the sources of a merge to another thread only once. A merge has one task for each segment that
- * it writes, and consecutive tasks share most of their sources. Copying those for each task would cost
- * more than the merge.
+ * it writes, and consecutive tasks share most of their sources. Copying those for each task would block
+ * the thread that answers requests.
  */
 import type { MemoryGroupData } from "./memory-group.ts";
 import type { GroupTask } from "./memory-group-task.ts";
