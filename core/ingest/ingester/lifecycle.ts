@@ -3,6 +3,7 @@
  * shutdown the WAL has every line that the store lacks.
  */
 
+import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
 import type { ChunkSink } from "../../storage/store/sink.ts";
@@ -12,6 +13,7 @@ import { replay } from "../../storage/wal/replay.ts";
 import { WalWriter } from "../../storage/wal/writer.ts";
 import { CheckpointSchedule, checkpoint, isBacklogTooLarge } from "./checkpoints.ts";
 import type { Flusher, FlushProgress } from "./flush.ts";
+import { closeChunksEarly } from "./flush-spreading.ts";
 import type { Ingester, IngesterDeps } from "./ingester.ts";
 import { LIVE_INDEX_PERIOD_MS } from "./live-index.ts";
 import { recordReplayMetrics } from "./metrics.ts";
@@ -292,6 +294,14 @@ export class IngesterLifecycle {
   /** The periodic sweep. It also catches up on what an outage of the store has left undone. */
   async #sweep(): Promise<void> {
     const { memory } = this.#ingester;
+    const { settings, clock } = this.#deps;
+    // Closed chunks count as a backlog, which must not grow needlessly during an outage.
+    if (!settings.isReplicated && this.canUpload)
+      await closeChunksEarly(
+        this.#ingester.instances(),
+        settings,
+        new Pacer(clock, undefined, "flush"),
+      );
     const isBehind = memory.spilledBytes > BEHIND_FRACTION * memory.holder.maxBytes;
     const uploadIndex =
       isBehind || this.#isCheckpointPostponed || this.#storeHealth.hasFailedUpload;
