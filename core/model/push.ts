@@ -1,6 +1,8 @@
 /** The streams of a decoded push, as passed to validation and the ingester. */
+
 import type { Block } from "./block.ts";
 import type { Labels } from "./labels.ts";
+import { BatchRows, type RowRange } from "./row-range.ts";
 
 export interface PushStream {
   readonly labels: Labels;
@@ -13,6 +15,20 @@ export interface PushStream {
    */
   readonly rows: Block;
   readonly memo?: LabelMemo | undefined;
+}
+
+/** A stream whose rows are a part of its push's batch. */
+export class BatchStream extends BatchRows implements PushStream {
+  readonly labels: Labels;
+  readonly labelText: string;
+  readonly memo: LabelMemo | undefined;
+
+  constructor({ batch, first, end }: RowRange, labels: Labels, text: string, memo?: LabelMemo) {
+    super(batch, first, end);
+    this.labels = labels;
+    this.labelText = text;
+    this.memo = memo;
+  }
 }
 
 /** What the distributor has found out about a label set, kept for its next pushes. */

@@ -191,7 +191,8 @@ async function replicate(entries: readonly Entry[]): Promise<LogSource> {
 async function push(ingesters: readonly Ingester[], entries: readonly Entry[]): Promise<void> {
   for (const body of encodePushes(entries)) {
     const streams = decodeProto(snappyDecodeBlock(body, Infinity)).map((stream) => ({
-      ...stream,
+      labelText: stream.labelText,
+      rows: stream.rows,
       labels: [...stream.labelText.matchAll(/(\w+)="(.*?)"/g)].map(
         ([, name, value]) => [name!, value!] as const,
       ),

@@ -32,7 +32,7 @@ class PushReader {
 
   *request(): Steps<RawStream[]> {
     const json = this.#json;
-    let streams: RawStream[] = [];
+    let streams = new RawStreamCollector();
     if (!json.skipNull()) {
       json.enter("{", "a push");
       for (let index = 0; json.hasItem("}", index); index++) {
@@ -41,22 +41,26 @@ class PushReader {
       }
     }
     json.finish();
+    return streams.take(this.#rows.take(json.bytes));
+  }
+
+  /** If the push has several lists of streams, the last one wins. */
+  *#readStreams(): Steps<RawStreamCollector> {
+    const json = this.#json;
+    const streams = new RawStreamCollector();
+    this.#rows.truncate(0);
+    if (json.skipNull()) return streams;
+    json.enter("[", "the streams");
+    for (let index = 0; json.hasItem("]", index); index++) {
+      if (!json.skipNull()) streams.add(yield* this.#readStream(), this.#rows.rows);
+      yield;
+    }
     return streams;
   }
 
-  *#readStreams(): Steps<RawStream[]> {
-    const json = this.#json;
-    const streams = new RawStreamCollector();
-    if (json.skipNull()) return [];
-    json.enter("[", "the streams");
-    for (let index = 0; json.hasItem("]", index); index++) {
-      if (!json.skipNull()) streams.add(yield* this.#readStream());
-      yield;
-    }
-    return streams.take();
-  }
-
-  *#readStream(): Steps<RawStream> {
+  /** Returns its labels. */
+  *#readStream(): Steps<string> {
+    const firstRow = this.#rows.rows;
     const json = this.#json;
     let labelText = "";
     json.enter("{", "a stream");
@@ -70,22 +74,22 @@ class PushReader {
           labelText = json.text();
           break;
         case "values":
-          yield* this.#readEntries("the values", () => this.#readArrayEntry());
+          yield* this.#readEntries("the values", firstRow, () => this.#readArrayEntry());
           break;
         case "entries":
-          yield* this.#readEntries("the entries", () => this.#readLegacyEntry());
+          yield* this.#readEntries("the entries", firstRow, () => this.#readLegacyEntry());
           break;
         default:
           json.skip();
       }
     }
-    return { labelText, rows: this.#rows.take(json.bytes) };
+    return labelText;
   }
 
   /** Reads a stream's list of entries. If the stream has several such lists, the last one wins. */
-  *#readEntries(what: string, readItem: () => void): Steps {
+  *#readEntries(what: string, firstRow: number, readItem: () => void): Steps {
     const json = this.#json;
-    this.#rows.drop();
+    this.#rows.truncate(firstRow);
     if (json.skipNull()) return;
     json.enter("[", what);
     for (let index = 0; json.hasItem("]", index); index++) {

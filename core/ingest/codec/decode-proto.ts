@@ -1,5 +1,5 @@
 /**
- * Decodes a protobuf push (`logproto.PushRequest`) into streams, whose entries are stored as
+ * Decodes a protobuf push (`logproto.PushRequest`) into streams, whose entries share one batch of
  * columns. Lines are not copied: each entry (row) holds offsets into the body.
  *
  * A request holds streams, a stream holds labels and entries, and an entry holds a timestamp, a
@@ -35,6 +35,8 @@ export const TAG = {
 /** A typical entry size, used to size the columns initially. */
 const ENTRY_BYTES = 128;
 const MAX_INITIAL_ROWS = 65_536;
+/** A stream of this size ends a step, however few fields the general decoder has read. */
+const LARGE_STREAM_BYTES = 16 << 10;
 
 /** Throws BadRequest with the error texts of Go's protobuf. The rows are views of `body`. */
 export function decodeProto(body: Uint8Array): RawStream[] {
@@ -55,6 +57,7 @@ class PushReader {
   readonly #rows: RowsBuilder;
   readonly #metadataReader: FastMetadataReader;
   #offset = 0;
+  #labelText = "";
 
   constructor(body: Uint8Array) {
     this.#body = body;
@@ -64,36 +67,40 @@ class PushReader {
     this.#metadataReader = new FastMetadataReader(body, this.#rows);
   }
 
+  /** The fast path is quick enough, even for a million entries, that it need not yield. */
   *request(): Steps<RawStream[]> {
     const streams = new RawStreamCollector();
     const end = this.#body.length;
+    let fields = 0;
     while (this.#offset < end) {
+      if (endsStep(fields++)) yield;
       const tag = this.#readTag(end);
-      if (tag === TAG.stream) streams.add(yield* this.#readStream(this.#readFieldEnd(end)));
-      // The last argument lists the field numbers that this message defines.
-      else this.#skip(tag, end, [1]);
-      yield;
+      if (tag !== TAG.stream) {
+        // The last argument lists the field numbers that this message defines.
+        this.#skip(tag, end, [1]);
+        continue;
+      }
+      const streamEnd = this.#readFieldEnd(end);
+      const isLarge = streamEnd - this.#offset > LARGE_STREAM_BYTES;
+      this.#labelText = "";
+      while (this.#offset < streamEnd) {
+        this.#readStreamFields(streamEnd);
+        if (endsStep(fields++)) yield;
+      }
+      streams.add(this.#labelText, this.#rows.rows);
+      if (isLarge) yield;
     }
-    return streams.take();
+    return streams.take(this.#rows.take(this.#body));
   }
 
-  /**
-   * Reads one stream. The fast path is quick enough, even for a million entries, that it need not
-   * yield.
-   */
-  *#readStream(end: number): Steps<RawStream> {
-    let labelText = "";
-    this.#metadataReader.startStream();
-    for (let field = 0; this.#offset < end; field++) {
-      if (endsStep(field)) yield;
-      this.#offset = readEntriesFast(this.#body, this.#offset, end, this.#rows);
-      if (this.#offset === end) break;
-      const tag = this.#readTag(end);
-      if (tag === TAG.entry) this.#readEntry(this.#readFieldEnd(end));
-      else if (tag === TAG.labels) labelText = this.#readText(end);
-      else this.#skip(tag, end, [1, 2]);
-    }
-    return { labelText, rows: this.#rows.take(this.#body) };
+  /** Reads the entries that the fast path takes, and one more field. */
+  #readStreamFields(end: number): void {
+    this.#offset = readEntriesFast(this.#body, this.#offset, end, this.#rows);
+    if (this.#offset === end) return;
+    const tag = this.#readTag(end);
+    if (tag === TAG.entry) this.#readEntry(this.#readFieldEnd(end));
+    else if (tag === TAG.labels) this.#labelText = this.#readText(end);
+    else this.#skip(tag, end, [1, 2]);
   }
 
   #readEntry(end: number): void {
@@ -343,18 +350,11 @@ class FastMetadataReader {
    * of its name and value.
    */
   readonly #pairCache: number[] = [];
-  /** The number of elements of `#pairCache` that are valid for the current stream. */
-  #cachedSlots = 0;
 
   constructor(body: Uint8Array, rows: RowsBuilder) {
     this.#body = body;
     this.#view = toDataView(body);
     this.#rows = rows;
-  }
-
-  /** Clears the cached pairs, because each stream has its own symbol table. */
-  startStream(): void {
-    this.#cachedSlots = 0;
   }
 
   /**
@@ -374,7 +374,7 @@ class FastMetadataReader {
       const size = body[at + 1]!;
       const stop = at + 2 + size;
       if (size >= 0x80 || size < 6 || stop > end) break;
-      const isRepeat = slot < this.#cachedSlots && this.#equals(pairCache[slot]!, at, 2 + size);
+      const isRepeat = slot < pairCache.length && this.#equals(pairCache[slot]!, at, 2 + size);
       if (!isRepeat && !this.#decode(slot, at, stop)) break;
       this.#rows.addSymbolPair(pairCache[slot + 1]!, pairCache[slot + 2]!);
       at = stop;
@@ -395,14 +395,13 @@ class FastMetadataReader {
     // The compared range includes the name's tag and size, and the value's tag.
     const nameSize = nameEnd - at - 1;
     const isSameName =
-      slot < this.#cachedSlots &&
+      slot < pairCache.length &&
       nameSize >= 4 &&
       this.#equals(pairCache[slot]! + 2, at + 2, nameSize);
     pairCache[slot] = at;
     if (!isSameName)
       pairCache[slot + 1] = this.#rows.appendName(sharedTextCache.read(body, at + 4, nameEnd));
     pairCache[slot + 2] = this.#rows.appendSymbol(sharedTextCache.read(body, nameEnd + 2, stop));
-    if (slot === this.#cachedSlots) this.#cachedSlots += 3;
     return true;
   }
 

@@ -5,15 +5,15 @@
  * A message starts with its size, so each stream is measured first. Its bytes are then written once.
  */
 
-import { toDataView } from "../../lib/bytes/copy.ts";
 import { utf8Size } from "../../lib/bytes/text.ts";
-import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { uvarintSize } from "../../lib/bytes/varint.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
-import { type Block, lineBytes, type MetadataColumn } from "../../model/block.ts";
+import type { MetadataColumn } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { PushStream } from "../../model/push.ts";
+import { countLineBytes, type RowRange, rangeOf } from "../../model/row-range.ts";
+import { getViews } from "../../storage/chunk/head.ts";
 import { TAG } from "./decode-proto.ts";
 
 /**
@@ -25,13 +25,16 @@ const PAIR_BYTES = 40;
 /** Returns the encoded request, without Snappy compression. */
 export function encodePush(streams: readonly PushStream[]): Uint8Array<ArrayBuffer> {
   let capacity = 0;
-  for (const { labelText, rows } of streams) {
-    capacity += labelText.length + lineBytes(rows);
-    capacity += ENTRY_OVERHEAD_BYTES * (rows.rows + 1) + PAIR_BYTES * countPairs(rows);
+  for (const stream of streams) {
+    const range = rangeOf(stream);
+    capacity += stream.labelText.length + countLineBytes(stream) + PAIR_BYTES * countPairs(range);
+    capacity += ENTRY_OVERHEAD_BYTES * (range.end - range.first + 1);
   }
   const out = new ByteWriter(capacity);
   const entries = new EntryWriter(out);
-  for (const { labels, labelText, rows } of streams) {
+  for (const stream of streams) {
+    const { labels, labelText } = stream;
+    const rows = rangeOf(stream);
     const hash = getFingerprint(labels);
     out.u8(TAG.stream);
     out.uvarint(fieldSize(utf8Size(labelText)) + entries.measure(rows) + hashFieldSize(hash));
@@ -45,8 +48,8 @@ export function encodePush(streams: readonly PushStream[]): Uint8Array<ArrayBuff
   return out.view();
 }
 
-function countPairs({ rows, metadata }: Block): number {
-  return metadata === undefined ? 0 : metadata.pairStarts[rows]! - metadata.pairStarts[0]!;
+function countPairs({ batch: { metadata }, first, end }: RowRange): number {
+  return metadata === undefined ? 0 : metadata.pairStarts[end]! - metadata.pairStarts[first]!;
 }
 
 /** The size of a length-delimited field, including its tag. */
@@ -78,9 +81,6 @@ class EntryWriter {
   readonly #pairs: PairWriter;
   /** Three numbers for each row: the seconds and nanoseconds of its time, and its entry's size. */
   readonly #measured: number[] = [];
-  /** Caches a view of the last text buffer, which the streams of one push usually share. */
-  #text: Uint8Array | undefined;
-  #view: DataView | undefined;
 
   constructor(out: ByteWriter) {
     this.#out = out;
@@ -88,12 +88,13 @@ class EntryWriter {
   }
 
   /** Returns the size of all entries, including their tags. */
-  measure({ rows, times, starts, ends, metadata }: Block): number {
+  measure({ batch, first, end }: RowRange): number {
+    const { starts, ends, metadata } = batch;
     const measured = this.#measured;
-    const halves = toLanes(times);
-    if (metadata !== undefined) this.#pairs.startStream(metadata);
+    const halves = getViews(batch).lanes;
+    if (metadata !== undefined) this.#pairs.useSymbols(metadata.symbols);
     let total = 0;
-    for (let row = 0; row < rows; row++) {
+    for (let row = first, slot = 0; row < end; row++, slot += 3) {
       // This is long division in steps that stay below 2^53. `upper` is the time without its low 20
       // bits, which are then appended to the remainder. The high half is signed.
       const low = halves[2 * row]!;
@@ -106,29 +107,27 @@ class EntryWriter {
       const lineSize = ends[row]! - starts[row]!;
       let size = 2 + timeSize(seconds, nanos) + (lineSize > 0 ? fieldSize(lineSize) : 0);
       if (metadata !== undefined) size += this.#pairs.measure(metadata, row);
-      measured[3 * row] = seconds;
-      measured[3 * row + 1] = nanos;
-      measured[3 * row + 2] = size;
+      measured[slot] = seconds;
+      measured[slot + 1] = nanos;
+      measured[slot + 2] = size;
       total += fieldSize(size);
     }
     return total;
   }
 
-  write({ rows, text, starts, ends, metadata }: Block): void {
-    if (text !== this.#text) {
-      this.#text = text;
-      this.#view = toDataView(text);
-    }
+  write({ batch, first, end }: RowRange): void {
+    const { starts, ends, metadata } = batch;
+    const { text } = getViews(batch);
     const out = this.#out;
     const measured = this.#measured;
-    for (let row = 0; row < rows; row++) {
+    for (let row = first, slot = 0; row < end; row++, slot += 3) {
       out.u8(TAG.entry);
-      out.uvarint(measured[3 * row + 2]!);
-      writeTime(out, measured[3 * row]!, measured[3 * row + 1]!);
+      out.uvarint(measured[slot + 2]!);
+      writeTime(out, measured[slot]!, measured[slot + 1]!);
       if (ends[row]! > starts[row]!) {
         out.u8(TAG.line);
         out.uvarint(ends[row]! - starts[row]!);
-        out.copy(this.#view!, starts[row]!, ends[row]!);
+        out.copy(text, starts[row]!, ends[row]!);
       }
       if (metadata !== undefined) this.#pairs.write(metadata, row);
     }
@@ -169,17 +168,19 @@ class PairWriter {
    * For each symbol, the size of its field, or 0 until that is known. For a value, also the name
    * with which it was last written, and where. Indexes past the table share the last slots.
    */
-  #slots = new Int32Array(0);
+  #slots: Int32Array = new Int32Array(0);
+  /** Streams of one batch may alternate with others, and its table may be large. */
+  readonly #slotsBySymbols = new Map<readonly string[], Int32Array>();
 
   constructor(out: ByteWriter) {
     this.#out = out;
   }
 
-  startStream({ symbols }: MetadataColumn): void {
-    const size = SLOT.count * (symbols.length + 1);
-    if (size > this.#slots.length)
-      this.#slots = new Int32Array(Math.max(size, 2 * this.#slots.length));
-    else this.#slots.fill(0, 0, size);
+  useSymbols(symbols: readonly string[]): void {
+    let slots = this.#slotsBySymbols.get(symbols);
+    slots ??= new Int32Array(SLOT.count * (symbols.length + 1));
+    this.#slotsBySymbols.set(symbols, slots);
+    this.#slots = slots;
   }
 
   measure({ symbols, pairStarts, pairs }: MetadataColumn, row: number): number {

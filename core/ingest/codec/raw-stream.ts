@@ -3,14 +3,20 @@
  * limits the size of labels, both per stream and per push, so that one request cannot exhaust
  * memory.
  */
+
 import type { Block } from "../../model/block.ts";
+import { BatchRows } from "../../model/row-range.ts";
 import { MAX_STREAMS, tooMany } from "./rows-builder.ts";
 
-export interface RawStream {
+/** Rows in arrival order. Their `text` is the request body. */
+export class RawStream extends BatchRows {
   /** The labels as the client sent them, such as `{app="x"}`. */
   readonly labelText: string;
-  /** Rows in arrival order. Their `text` is the request body. */
-  readonly rows: Block;
+
+  constructor(batch: Block, first: number, end: number, labelText: string) {
+    super(batch, first, end);
+    this.labelText = labelText;
+  }
 }
 
 /**
@@ -51,16 +57,22 @@ function enforcePerStreamCharLimit(chars: number): void {
  * label characters.
  */
 export class RawStreamCollector {
-  readonly #streams: RawStream[] = [];
+  readonly #labelTexts: string[] = [];
+  readonly #ends: number[] = [];
   readonly #labelSizeLimiter = new LabelSizeLimiter();
 
-  add(stream: RawStream): void {
-    if (this.#streams.length === MAX_STREAMS) throw tooMany("streams", MAX_STREAMS);
-    this.#labelSizeLimiter.add(stream.labelText);
-    this.#streams.push(stream);
+  /** The stream has the rows from the end of the previous one up to `end`. */
+  add(labelText: string, end: number): void {
+    if (this.#ends.length === MAX_STREAMS) throw tooMany("streams", MAX_STREAMS);
+    this.#labelSizeLimiter.add(labelText);
+    this.#labelTexts.push(labelText);
+    this.#ends.push(end);
   }
 
-  take(): RawStream[] {
-    return this.#streams;
+  take(batch: Block): RawStream[] {
+    const ends = this.#ends;
+    return this.#labelTexts.map(
+      (text, index) => new RawStream(batch, index === 0 ? 0 : ends[index - 1]!, ends[index]!, text),
+    );
   }
 }

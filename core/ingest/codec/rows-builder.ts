@@ -1,14 +1,13 @@
 /**
- * Collects the log entries (rows) that a push decoder reads into one columnar block per stream.
+ * Collects the log entries (rows) that a push decoder reads into one block for all streams.
  * Lines are not copied: a row stores start and end offsets into a text buffer.
  *
- * Each stream lists its metadata names and values in a table of "symbols", which may contain
- * duplicates.
+ * Metadata names and values are listed in a table of "symbols", which may contain duplicates.
  */
 import { growArray } from "../../lib/bytes/copy.ts";
 import { utf8Size } from "../../lib/bytes/text.ts";
 import { metadataName } from "../../lib/labels/metadata-name.ts";
-import type { Block, MetadataColumn } from "../../model/block.ts";
+import type { Block } from "../../model/block.ts";
 import { LimitExceeded } from "../../model/errors.ts";
 import { setTime, setTimeHalves } from "./timestamp-column.ts";
 
@@ -20,7 +19,7 @@ const INITIAL_ROWS = 256;
  */
 const MAX_ROWS = 1 << 22;
 const MAX_PAIRS = 1 << 22;
-/** The limit on symbols, summed over the streams of a push. */
+/** The limit on the symbols of a push. */
 const MAX_SYMBOLS = 1 << 20;
 /** The number of symbols that a push may append without looking for an equal one. */
 const MAX_UNCHECKED_SYMBOLS = 1 << 15;
@@ -50,31 +49,21 @@ export class PushMetadata {
   }
 }
 
-/**
- * For each row, add its metadata pairs and then the row itself. Call `take` to finish a stream. All
- * streams of a push get views of the same column arrays, which avoids allocations per stream.
- */
+/** For each row, add its metadata pairs and then the row itself. */
 export class RowsBuilder {
+  /** The number of rows so far. */
+  rows = 0;
   #times: BigInt64Array<ArrayBuffer>;
   /** A view of `#times` as 32-bit halves, with the low half first. */
   #timeHalves: Uint32Array<ArrayBuffer>;
   #starts: Uint32Array;
   #ends: Uint32Array;
-  #rows = 0;
-  #streamFirstRow = 0;
-
-  // Metadata is rare, so its columns are created only for streams that have some.
-  /** Symbols are per stream, because consumers iterate over all of a stream's symbols. */
-  #symbols: string[] = [];
+  #pairStarts: Uint32Array;
+  readonly #symbols: string[] = [];
   /** The UTF-8 size of each symbol. */
-  #symbolSizes: number[] = [];
+  readonly #symbolSizes: number[] = [];
   readonly #symbolIndexes = new Map<string, number>();
   readonly #pairs = new PairList();
-  /** The index of each row's first pair within the stream, up to the last row with metadata. */
-  readonly #firstPairByRow: number[] = [];
-  /** The number of its elements that belong to the current stream. */
-  #rowsWithFirstPair = 0;
-  #streamFirstPair = 0;
   /** The map last passed to `addSharedPairs`, cached together with its symbol indexes. */
   #shared: ReadonlyMap<string, string> | undefined;
   #sharedSymbols: number[] = [];
@@ -83,16 +72,12 @@ export class RowsBuilder {
   constructor(rows = INITIAL_ROWS, push = new PushMetadata()) {
     this.#pushMetadata = push;
     // The columns share one buffer, since creating a buffer costs more than decoding a row.
-    const buffer = new ArrayBuffer(16 * rows);
+    const buffer = new ArrayBuffer(20 * rows + 4);
     this.#times = new BigInt64Array(buffer, 0, rows);
     this.#timeHalves = new Uint32Array(buffer, 0, 2 * rows);
     this.#starts = new Uint32Array(buffer, 8 * rows, rows);
     this.#ends = new Uint32Array(buffer, 12 * rows, rows);
-  }
-
-  /** The number of rows in the current stream. */
-  get rows(): number {
-    return this.#rows - this.#streamFirstRow;
+    this.#pairStarts = new Uint32Array(buffer, 16 * rows, rows + 1);
   }
 
   /** Adds a row whose line is `text[start, end)`. `nanos` may be negative or above a second. */
@@ -121,12 +106,9 @@ export class RowsBuilder {
     this.addSymbolPair(this.internName(name), this.internSymbol(value));
   }
 
-  /**
-   * Adds a metadata pair to the next row, given the symbol indexes of its name and value. Symbol
-   * indexes are valid until the stream ends.
-   */
+  /** Adds a metadata pair to the next row, given the symbol indexes of its name and value. */
   addSymbolPair(name: number, value: number): void {
-    this.#beginPairs(1);
+    this.#countPairs(1);
     this.#pairs.add(name, value);
   }
 
@@ -139,77 +121,46 @@ export class RowsBuilder {
         if (value !== "") this.#sharedSymbols.push(this.internName(name), this.internSymbol(value));
     }
     const symbols = this.#sharedSymbols;
-    this.#beginPairs(symbols.length / 2);
+    this.#countPairs(symbols.length / 2);
     for (let at = 0; at < symbols.length; at += 2) this.#pairs.add(symbols[at]!, symbols[at + 1]!);
   }
 
-  /** Finishes the current stream and returns its rows, whose offsets point into `text`. */
+  /** Returns the rows, whose offsets point into `text`. The builder must not be used afterwards. */
   take(text: Uint8Array): Block {
-    const first = this.#streamFirstRow;
-    const last = this.#rows;
-    const metadata = this.#takeMetadata(first, last);
-    this.#streamFirstRow = last;
-    this.#streamFirstPair = this.#pairs.count;
-    this.#resetSymbols();
-    const rows = last - first;
-    const times = this.#times.subarray(first, last);
-    const starts = this.#starts.subarray(first, last);
-    const ends = this.#ends.subarray(first, last);
-    if (metadata === undefined) return { rows, times, text, starts, ends };
+    const { rows } = this;
+    const times = this.#times.subarray(0, rows);
+    const starts = this.#starts.subarray(0, rows);
+    const ends = this.#ends.subarray(0, rows);
+    if (this.#pairs.count === 0) return { rows, times, text, starts, ends };
+    const metadata = {
+      symbols: this.#symbols,
+      symbolSizes: this.#symbolSizes,
+      pairStarts: this.#pairStarts.subarray(0, rows + 1),
+      pairs: this.#pairs.viewFrom(0),
+    };
     return { rows, times, text, starts, ends, metadata };
   }
 
-  /** Discards the rows of the current stream. */
-  drop(): void {
-    this.#rows = this.#streamFirstRow;
-    this.#pairs.count = this.#streamFirstPair;
-    this.#resetSymbols();
+  /** Discards all but the first rows. */
+  truncate(rows: number): void {
+    this.rows = rows;
+    this.#pairs.count = this.#pairStarts[rows]!;
   }
 
-  /**
-   * Counts the pairs against the limit, and records where the next row's pairs begin. Preceding
-   * rows without metadata get empty ranges.
-   */
-  #beginPairs(count: number): void {
+  #countPairs(count: number): void {
     this.#pushMetadata.pairs += count;
     if (this.#pushMetadata.pairs > MAX_PAIRS) throw tooMany("metadata pairs", MAX_PAIRS);
-    while (this.#rowsWithFirstPair <= this.rows)
-      this.#firstPairByRow[this.#rowsWithFirstPair++] = this.#pairs.count - this.#streamFirstPair;
-  }
-
-  #resetSymbols(): void {
-    // A stream without metadata has nothing to reset.
-    if (this.#rowsWithFirstPair === 0) return;
-    this.#rowsWithFirstPair = 0;
-    this.#shared = undefined;
-    this.#symbols = [];
-    this.#symbolSizes = [];
-    if (this.#symbolIndexes.size > 0) this.#symbolIndexes.clear();
   }
 
   #appendRow(start: number, end: number): number {
-    const row = this.#rows;
+    const row = this.rows;
     if (row === MAX_ROWS) throw tooMany("lines", MAX_ROWS);
     if (row === this.#starts.length) this.#grow();
     this.#starts[row] = start;
     this.#ends[row] = end;
-    this.#rows = row + 1;
+    this.#pairStarts[row + 1] = this.#pairs.count;
+    this.rows = row + 1;
     return row;
-  }
-
-  #takeMetadata(first: number, last: number): MetadataColumn | undefined {
-    const count = this.#pairs.count - this.#streamFirstPair;
-    if (count === 0) return undefined;
-    // The end marker and any trailing rows without metadata point past the last pair.
-    const pairStarts = new Uint32Array(last - first + 1);
-    for (let row = 0; row < pairStarts.length; row++)
-      pairStarts[row] = row < this.#rowsWithFirstPair ? this.#firstPairByRow[row]! : count;
-    return {
-      symbols: this.#symbols,
-      symbolSizes: this.#symbolSizes,
-      pairStarts,
-      pairs: this.#pairs.viewFrom(this.#streamFirstPair),
-    };
   }
 
   internName(name: string): number {
@@ -245,10 +196,6 @@ export class RowsBuilder {
     return this.#symbols.push(text) - 1;
   }
 
-  /**
-   * Doubles the columns. Finished streams keep their views of the old columns, which no longer
-   * change.
-   */
   #grow(): void {
     const rows = this.#starts.length * 2;
     const times = new BigInt64Array(rows);
@@ -257,6 +204,7 @@ export class RowsBuilder {
     this.#timeHalves = new Uint32Array(times.buffer);
     this.#starts = growArray(this.#starts, rows);
     this.#ends = growArray(this.#ends, rows);
+    this.#pairStarts = growArray(this.#pairStarts, rows + 1);
   }
 }
 

@@ -1,7 +1,7 @@
 /**
  * Adds structured metadata that the distributor derives, such as log levels, to the metadata that
- * the client sent with a block of log entries (rows). The exported functions are generators that
- * yield regularly, so that a large push does not block the process.
+ * the client sent with a block of log entries (rows). `addMetadata` is a generator that
+ * yields regularly, so that a large push does not block the process.
  *
  * Metadata is stored in columns. Two rows with `{a="x"}` and `{a="y"}` look like this:
  *
@@ -9,6 +9,7 @@
  *     pairs:   [0, 1, 0, 2]      the name and value of each pair, as indexes into `symbols`
  *     pairStarts:  [0, 1, 2]         the first pair of each row, then the number of pairs
  */
+import { utf8Size } from "../../lib/bytes/text.ts";
 import { endsStep, type Steps } from "../../lib/concurrency/steps.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import { PairList } from "../codec/rows-builder.ts";
@@ -131,32 +132,58 @@ class ClientPairs {
   }
 }
 
-/** Adds one pair to each row of a block that lacks its name. It assumes few distinct values. */
-export function* addOnePairPerRow(
-  block: Block,
-  name: string,
-  derive: (row: number) => string,
-): Steps<Block> {
-  const { rows, metadata } = block;
-  if (rows === 0) return block;
-  const symbols = metadata === undefined ? [name] : metadata.symbols.concat(name);
-  const nameSymbol = symbols.length - 1;
-  const clientPairs = metadata ? metadata.pairStarts[rows]! - metadata.pairStarts[0]! : 0;
-  const pairStarts = new Uint32Array(rows + 1);
-  const pairs = new Uint32Array(2 * (rows + clientPairs));
-  let position = 0;
-  for (let row = 0; row < rows; row++) {
-    if (metadata !== undefined) {
-      const end = 2 * metadata.pairStarts[row + 1]!;
-      for (let at = 2 * metadata.pairStarts[row]!; at < end; at++)
-        pairs[position++] = metadata.pairs[at]!;
-    }
-    const value = derive(row);
-    const index = symbols.indexOf(value, nameSymbol);
-    pairs[position++] = nameSymbol;
-    pairs[position++] = index >= 0 ? index : symbols.push(value) - 1;
-    pairStarts[row + 1] = position >> 1;
-    if (endsStep(row)) yield;
+/** Builds a copy of a batch in which rows get one more pair, of a name that they lack. */
+export class PairAdder {
+  /** Only the rows that have been passed to `add` may be read. */
+  readonly result: Block;
+  /** No earlier row can be passed to `add` any more. */
+  nextRow = 0;
+  readonly #source: MetadataColumn | undefined;
+  readonly #symbols: string[];
+  readonly #symbolSizes: number[];
+  readonly #pairStarts: Uint32Array;
+  readonly #pairs: Uint32Array;
+  readonly #valueSymbols = new Map<string, number>();
+  readonly #nameSymbol: number;
+  #position = 0;
+
+  constructor(batch: Block, name: string) {
+    const { rows, metadata } = batch;
+    const symbols = metadata?.symbols.slice() ?? [];
+    const symbolSizes = metadata?.symbolSizes?.slice() ?? symbols.map((text) => utf8Size(text));
+    const clientPairs = metadata ? metadata.pairStarts[rows]! - metadata.pairStarts[0]! : 0;
+    const pairStarts = new Uint32Array(rows + 1);
+    const pairs = new Uint32Array(2 * (rows + clientPairs));
+    this.result = withMetadata(batch, { symbols, symbolSizes, pairStarts, pairs });
+    this.#source = metadata;
+    this.#symbols = symbols;
+    this.#symbolSizes = symbolSizes;
+    this.#pairStarts = pairStarts;
+    this.#pairs = pairs;
+    this.#nameSymbol = this.#addSymbol(name);
   }
-  return withMetadata(block, { symbols, pairStarts, pairs });
+
+  add(row: number, value: string): void {
+    const source = this.#source;
+    const pairs = this.#pairs;
+    let position = this.#position;
+    this.#pairStarts[row] = position >> 1;
+    if (source !== undefined) {
+      const end = 2 * source.pairStarts[row + 1]!;
+      for (let at = 2 * source.pairStarts[row]!; at < end; at++)
+        pairs[position++] = source.pairs[at]!;
+    }
+    let symbol = this.#valueSymbols.get(value);
+    if (symbol === undefined) this.#valueSymbols.set(value, (symbol = this.#addSymbol(value)));
+    pairs[position++] = this.#nameSymbol;
+    pairs[position++] = symbol;
+    this.#pairStarts[row + 1] = position >> 1;
+    this.#position = position;
+    this.nextRow = row + 1;
+  }
+
+  #addSymbol(text: string): number {
+    this.#symbolSizes.push(utf8Size(text));
+    return this.#symbols.push(text) - 1;
+  }
 }

@@ -1,10 +1,12 @@
 /** Tests the byte-level fast path of log level detection against the full implementation. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
 import type { Block } from "../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { LEVEL_NAMES } from "../../model/levels.ts";
+import { rangeOf } from "../../model/row-range.ts";
 import { Random } from "../../sim/random.ts";
 import { detectLevel } from "./detect-level.ts";
 import { detectLevelFast, PushLevelScanner } from "./line-level.ts";
@@ -77,7 +79,7 @@ test("the kernel gives the results of detectLevelFast() for the streams of a pus
     }
     // OTLP streams are not in the order of their text.
     if (round % 4 === 0) blocks.reverse();
-    const scanner = new PushLevelScanner(blocks);
+    const scanner = new PushLevelScanner(blocks.map((rows) => rangeOf({ rows })));
     blocks.forEach(({ rows, starts, ends }, index) => {
       for (let row = 0; row < rows; row++) {
         if (random.chance(0.1)) continue;

@@ -7,17 +7,18 @@
  */
 
 import { createJsonLevelReader } from "../../analysis/logfile/json-level.ts";
-import type { Steps } from "../../lib/concurrency/steps.ts";
+import { endsStep, StepCounter, type Steps } from "../../lib/concurrency/steps.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
 import { fieldLevel, type LevelFieldSettings } from "../../lib/log-format/field-level.ts";
 import { decodeLinePrefix, firstNonEmpty, lineEnd } from "../../lib/log-format/line-fields.ts";
 import { lineLevel } from "../../lib/log-format/line-level.ts";
-import type { Block, MetadataColumn } from "../../model/block.ts";
+import type { Block } from "../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { Labels } from "../../model/labels.ts";
 import { DETECTED_LEVEL, LEVEL_FIELDS, LEVEL_NAMES, LEVEL_WORDS } from "../../model/levels.ts";
-import type { LabelMemo, PushStream } from "../../model/push.ts";
-import { addMetadata, addOnePairPerRow } from "./add-metadata.ts";
+import { BatchStream, type LabelMemo, type PushStream } from "../../model/push.ts";
+import { type RowRange, rangeOf } from "../../model/row-range.ts";
+import { addMetadata, PairAdder } from "./add-metadata.ts";
 import { PushLevelScanner } from "./line-level.ts";
 
 /** The metadata name of OpenTelemetry's numeric severity. */
@@ -36,48 +37,59 @@ interface LevelSettings extends LevelFieldSettings {
   readonly discoverLogFormats?: boolean;
 }
 
-/** Returns the rows of each stream with `detected_level` metadata added to every row. */
+/** Returns the streams with `detected_level` metadata added to every row. */
 export function* withLevels(
-  streams: readonly Pick<PushStream, "rows" | "labels" | "memo">[],
+  streams: readonly PushStream[],
   settings: LevelSettings,
-): Steps<Block[]> {
+): Steps<PushStream[]> {
   const fields = settings.logLevelFields;
-  const scanner = new PushLevelScanner(streams.map(({ rows }) => rows));
-  const blocks: Block[] = [];
-  for (const { rows: block, labels, memo } of streams) {
-    const index = blocks.length;
+  const ranges = streams.map(rangeOf);
+  const scanner = new PushLevelScanner(ranges);
+  const adders = new Map<Block, PairAdder>();
+  const counter = new StepCounter();
+  const result: PushStream[] = [];
+  for (const stream of streams) {
+    const { labels, labelText, memo } = stream;
+    const index = result.length;
+    const { batch, first, end } = ranges[index]!;
     const detectInLine = settings.discoverLogFormats
-      ? createFormatDetector(block, settings)
+      ? createFormatDetector(batch, settings)
       : (row: number) =>
-          scanner.get(index, row) ?? detectLevel(decodeLinePrefix(block, row), settings);
+          scanner.get(index, row) ?? detectLevel(decodeLinePrefix(batch, row), settings);
     const streamLevel = findStreamLevel(labels, fields, memo);
     // Fast path: most senders give no metadata, or only trace IDs.
-    if (!mayHaveLevel(block.metadata, fields)) {
+    if (!mayHaveLevel(ranges[index]!, fields)) {
       const level = streamLevel === undefined ? undefined : normalizeLevel(streamLevel);
-      const derive = level === undefined ? detectInLine : () => level;
-      blocks.push(yield* addOnePairPerRow(block, DETECTED_LEVEL, derive));
+      let adder = adders.get(batch);
+      if (adder === undefined || adder.nextRow > first)
+        adders.set(batch, (adder = new PairAdder(batch, DETECTED_LEVEL)));
+      for (let row = first; row < end; row++) {
+        adder.add(row, level ?? detectInLine(row));
+        if (endsStep(row - first)) yield;
+      }
+      result.push(new BatchStream({ batch: adder.result, first, end }, labels, labelText));
     } else {
-      const added = addMetadata(block, (row, lookup) => {
+      const rows = yield* addMetadata(stream.rows, (row, lookup) => {
         const level =
           lookup(DETECTED_LEVEL) ??
           streamLevel ??
           firstNonEmpty(fields, (name) => lookup(name) ?? "") ??
           severityToLevel(lookup(SEVERITY_NUMBER)) ??
-          detectInLine(row);
+          detectInLine(first + row);
         return [[DETECTED_LEVEL, normalizeLevel(level)]];
       });
-      blocks.push(yield* added);
+      result.push({ labels, labelText, rows });
     }
-    yield;
+    if (counter.endsStep(end - first)) yield;
   }
-  return blocks;
+  return result;
 }
 
-function mayHaveLevel(metadata: MetadataColumn | undefined, fields: readonly string[]): boolean {
-  if (metadata === undefined) return false;
-  const { symbols, pairs } = metadata;
-  for (let position = 0; position < pairs.length; position += 2) {
-    const name = symbols[pairs[position]!];
+function mayHaveLevel({ batch, first, end }: RowRange, fields: readonly string[]): boolean {
+  if (batch.metadata === undefined) return false;
+  const { symbols, pairStarts, pairs } = batch.metadata;
+  for (let pair = pairStarts[first]!; pair < pairStarts[end]!; pair++) {
+    const name = symbols[pairs[2 * pair]!];
     if (name === undefined || name === DETECTED_LEVEL || name === SEVERITY_NUMBER) return true;
     if (fields.includes(name)) return true;
   }

@@ -70,7 +70,7 @@ test("withLevels() prefers an existing detected_level, then labels, then other m
     want: object,
   ) => {
     const stream = pushStream(labels, [[1n, "error", metadata]]);
-    const rows = runStepsSync(withLevels([stream], LEVEL_SETTINGS))[0]!;
+    const { rows } = runStepsSync(withLevels([stream], LEVEL_SETTINGS))[0]!;
     assert.deepEqual(toRowTuples({ ...stream, rows }), [[1n, "error", want]]);
   };
   check({ a: "b" }, {}, { detected_level: "error" });
@@ -111,9 +111,9 @@ test("withServiceName() leaves derived streams alone", () => {
 });
 
 function detectStoredLevel(line: string, settings: Parameters<typeof withLevels>[1]) {
-  const { rows, labels } = pushStream({ a: "b" }, [[1n, line]]);
+  const stream = pushStream({ a: "b" }, [[1n, line]]);
   // Symbol 0 is the name `detected_level`, and symbol 1 is its value.
-  return runStepsSync(withLevels([{ rows, labels }], settings))[0]!.metadata?.symbols[1];
+  return runStepsSync(withLevels([stream], settings))[0]!.rows.metadata?.symbols[1];
 }
 
 test("discover_log_formats finds the errors that Loki's detection misses", () => {

@@ -8,10 +8,16 @@ import { returnBuffer } from "../../lib/bytes/buffer-pool.ts";
 import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
-import { runStepsPaced, runStepsSync, type Steps } from "../../lib/concurrency/steps.ts";
+import {
+  runStepsPaced,
+  runStepsSync,
+  StepCounter,
+  type Steps,
+} from "../../lib/concurrency/steps.ts";
 import { BadRequest, LimitExceeded } from "../../model/errors.ts";
 import type { Limits, LimitsProvider } from "../../model/limits.ts";
-import type { PushStream } from "../../model/push.ts";
+import { BatchStream, type PushStream } from "../../model/push.ts";
+import { rangeOf } from "../../model/row-range.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
@@ -89,6 +95,9 @@ const MAX_UNPACED_BYTES = 8 << 10;
 const DECODED_COPIES = 2;
 /** The memory of the objects and small arrays of one decoded stream. */
 const STREAM_OVERHEAD_BYTES = 800;
+
+/** Parsing this much of a label set takes about as long as decoding a row. */
+const LABEL_CHARS_PER_ROW = 32;
 
 const DEFAULT_CHUNK_AGE_MS = 2 * 3_600_000;
 
@@ -186,7 +195,7 @@ export class Distributor {
     const streams = await runSteps(body.decode, pacer);
     await reserveDecoded?.(STREAM_OVERHEAD_BYTES * streams.length);
     // All streams of a push share one text buffer, so any of them gives it.
-    const buffer = streams.at(-1)?.rows.text;
+    const buffer = streams[0] && rangeOf(streams[0]).batch.text;
     countReceived(meter, tenant, streams, limits);
     if (this.#isBlocked(tenant, streams, limits)) return { buffer, result: EMPTY_RESULT };
 
@@ -218,10 +227,11 @@ export class Distributor {
    */
   *#decodeLoki(steps: Steps<RawStream[]>, limits: Limits): Steps<PushStream[]> {
     const streams: PushStream[] = [];
-    for (const { labelText, rows } of yield* steps) {
-      const { parsed, memo } = sharedLabelCache.resolve(labelText, limits.discoverServiceName);
-      streams.push({ labels: parsed.labels, labelText: parsed.text, rows, memo });
-      yield;
+    const counter = new StepCounter();
+    for (const raw of yield* steps) {
+      const { parsed, memo } = sharedLabelCache.resolve(raw.labelText, limits.discoverServiceName);
+      streams.push(new BatchStream(raw, parsed.labels, parsed.text, memo));
+      if (counter.endsStep(raw.labelText.length / LABEL_CHARS_PER_ROW)) yield;
     }
     return streams;
   }
@@ -344,11 +354,5 @@ function* addDiscoveredMetadata(
     }
     result = withFields;
   }
-  if (!discoverLogLevels) return result;
-  const blocks = yield* withLevels(result, limits);
-  return result.map(({ labels, labelText }, index) => ({
-    labels,
-    labelText,
-    rows: blocks[index]!,
-  }));
+  return discoverLogLevels ? yield* withLevels(result, limits) : result;
 }

@@ -6,8 +6,8 @@
 import { scanRows, UNDECIDED } from "../../lib/bytes/scan-kernel.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { lineEnd } from "../../lib/log-format/line-fields.ts";
-import type { Block } from "../../model/block.ts";
 import { LEVEL_NAMES, LEVEL_WORDS, LEVELS } from "../../model/levels.ts";
+import type { RowRange } from "../../model/row-range.ts";
 
 /** Bit flags that classify bytes. */
 const LEFT_DELIMITER = 1;
@@ -113,37 +113,37 @@ const scanned = {
  * so one call of the SIMD kernel covers the lines of many.
  */
 export class PushLevelScanner {
-  readonly #blocks: readonly Block[];
-  /** The number of each block's first row among all rows. */
-  readonly #firstRows: number[] = [];
+  readonly #ranges: readonly RowRange[];
+  /** For each range, what to add to a row's number in its batch to get that among all rows. */
+  readonly #offsets: number[] = [];
   /** The results for the rows from `#firstRow` on: an index into `LEVELS_BY_CODE`, or UNDECIDED. */
   readonly #codes: number[] = [];
   #firstRow = 0;
 
-  constructor(blocks: readonly Block[]) {
-    this.#blocks = blocks;
+  constructor(ranges: readonly RowRange[]) {
+    this.#ranges = ranges;
     let rows = 0;
-    for (const block of blocks) {
-      this.#firstRows.push(rows);
-      rows += block.rows;
+    for (const { first, end } of ranges) {
+      this.#offsets.push(rows - first);
+      rows += end - first;
     }
   }
 
-  /** It is fastest if rows are requested in order. */
+  /** `row` is a row of the range's batch. It is fastest if rows are requested in order. */
   get(index: number, row: number): string | undefined {
-    const position = this.#firstRows[index]! + row;
+    const position = this.#offsets[index]! + row;
     if (position < this.#firstRow || position >= this.#firstRow + this.#codes.length) {
       this.#firstRow = position;
       this.#scanFrom(index, row);
     }
     const code = this.#codes[position - this.#firstRow]!;
     if (code !== UNDECIDED) return LEVELS_BY_CODE[code];
-    const block = this.#blocks[index]!;
+    const { batch: block } = this.#ranges[index]!;
     return detectLevelFast(block.text, block.starts[row]!, lineEnd(block, row));
   }
 
   #scanFrom(firstIndex: number, firstRow: number): void {
-    const { text } = this.#blocks[firstIndex]!;
+    const { text } = this.#ranges[firstIndex]!.batch;
     this.#gatherLines(firstIndex, firstRow, text);
     const results = scanRows("keywordLevel", KERNEL_ARGUMENT, text, scanned);
     this.#codes.length = 0;
@@ -154,9 +154,9 @@ export class PushLevelScanner {
   #gatherLines(firstIndex: number, firstRow: number, text: Uint8Array): void {
     const { starts, ends } = scanned;
     scanned.count = 0;
-    for (let index = firstIndex; this.#blocks[index]?.text === text; index++) {
-      const block = this.#blocks[index]!;
-      for (let row = index === firstIndex ? firstRow : 0; row < block.rows; row++) {
+    for (let index = firstIndex; this.#ranges[index]?.batch.text === text; index++) {
+      const { batch: block, first, end } = this.#ranges[index]!;
+      for (let row = index === firstIndex ? firstRow : first; row < end; row++) {
         const { count } = scanned;
         const start = block.starts[row]!;
         if (count === MAX_SCANNED_ROWS || (count > 0 && start < ends[count - 1]!)) return;

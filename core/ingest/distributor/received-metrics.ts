@@ -3,9 +3,9 @@
  * histogram of line sizes.
  */
 
-import { lineBytes } from "../../model/block.ts";
 import type { Limits, RetentionRule } from "../../model/limits.ts";
 import type { PushStream } from "../../model/push.ts";
+import { countLineBytes, countRows, rangeOf, type StreamRows } from "../../model/row-range.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Meter } from "../../ports/meter.ts";
 import { metadataBytes } from "../../storage/chunk/metadata-bytes.ts";
@@ -29,7 +29,8 @@ export function countReceived(
     const labels = { tenant, retention_hours: String(hours) };
     meter.count("loki_distributor_bytes_received_total", bytes, labels);
     const name = "loki_distributor_structured_metadata_bytes_received_total";
-    meter.count(name, metadataSize(group), labels);
+    const sentMetadataBytes = group.reduce((sum, stream) => sum + countMetadataBytes(stream), 0);
+    meter.count(name, sentMetadataBytes, labels);
   }
   if (received === 0) return;
   meter.count("loki_distributor_lines_received_total", received, { tenant });
@@ -49,9 +50,9 @@ export function countDiscarded(meter: Meter, tenant: Tenant, reason: string, siz
 export function countLinesAndBytes(streams: readonly PushStream[]): PushSize {
   let lines = 0;
   let bytes = 0;
-  for (const { rows } of streams) {
-    lines += rows.rows;
-    bytes += lineBytes(rows);
+  for (const stream of streams) {
+    lines += countRows(stream);
+    bytes += countLineBytes(stream);
   }
   return { lines, bytes };
 }
@@ -68,7 +69,7 @@ function groupByRetention(
   const cutoffs = getCutoffs(limits);
   const groups = new Map<number, PushStream[]>();
   for (const stream of streams) {
-    if (stream.rows.rows === 0) continue;
+    if (countRows(stream) === 0) continue;
     const cutoff = cutoffs.forStream(stream.labels);
     const hours = cutoff === -Infinity ? 0 : Math.floor(-cutoff / HOUR_MS);
     const group = groups.get(hours);
@@ -104,9 +105,10 @@ const BUCKETS = 9;
 export function observeLineSizes(meter: Meter, streams: readonly PushStream[]): void {
   const counts = new Float64Array(BUCKETS);
   const sums = new Float64Array(BUCKETS);
-  for (const { rows } of streams) {
-    const { starts, ends } = rows;
-    for (let row = 0; row < rows.rows; row++) {
+  for (const stream of streams) {
+    const { batch, first, end } = rangeOf(stream);
+    const { starts, ends } = batch;
+    for (let row = first; row < end; row++) {
       const size = ends[row]! - starts[row]!;
       // Computes ceil(log8(size)) from the bit length of size - 1.
       const bucket =
@@ -123,11 +125,10 @@ export function observeLineSizes(meter: Meter, streams: readonly PushStream[]): 
 }
 
 /** Bytes of the names and values of structured metadata. */
-function metadataSize(streams: readonly PushStream[]): number {
+export function countMetadataBytes(stream: StreamRows): number {
+  const { batch, first, end } = rangeOf(stream);
+  if (batch.metadata === undefined) return 0;
   let bytes = 0;
-  for (const { rows } of streams) {
-    if (rows.metadata === undefined) continue;
-    for (let row = 0; row < rows.rows; row++) bytes += metadataBytes(rows.metadata, row);
-  }
+  for (let row = first; row < end; row++) bytes += metadataBytes(batch.metadata, row);
   return bytes;
 }

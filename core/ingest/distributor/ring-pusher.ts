@@ -6,9 +6,9 @@
 import { backoffMs } from "../../lib/concurrency/backoff.ts";
 import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import { streamToken } from "../../lib/labels/fingerprint.ts";
-import { lineBytes } from "../../model/block.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";
 import type { PushStream } from "../../model/push.ts";
+import { countLineBytes } from "../../model/row-range.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Meter } from "../../ports/meter.ts";
@@ -107,7 +107,7 @@ export class RingPusher implements Pusher {
     { instance: { id }, streams }: ReplicaWrite,
     sent: Promise<unknown>,
   ): Promise<void> {
-    const bytes = streams.reduce((sum, { rows }) => sum + lineBytes(rows), 0);
+    const bytes = streams.reduce((sum, stream) => sum + countLineBytes(stream), 0);
     this.#backlog.set(id, (this.#backlog.get(id) ?? 0) + bytes);
     const memory = this.#deps.memory?.createReservation();
     memory?.forceReserve(BACKLOG_COPIES * bytes);

@@ -10,6 +10,7 @@ import { lineBytes } from "../../model/block.ts";
 import type { ShardStreams } from "../../model/limits.ts";
 import { evictOldest } from "../../model/maps.ts";
 import type { PushStream } from "../../model/push.ts";
+import { countLineBytes } from "../../model/row-range.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
@@ -54,7 +55,7 @@ export class StreamSharder {
   #shardStream(tenant: Tenant, stream: PushStream, settings: ShardStreams): readonly PushStream[] {
     const { getRate, meter, logger } = this.#deps;
     const rate = getRate(tenant, fingerprint(stream.labels));
-    const shards = computeShardCount(lineBytes(stream.rows), rate, settings.desiredRate);
+    const shards = computeShardCount(countLineBytes(stream), rate, settings.desiredRate);
     if (shards <= 1) return [stream];
     meter.count("loki_stream_sharding_count", 1);
     if (settings.loggingEnabled) {

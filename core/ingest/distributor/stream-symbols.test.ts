@@ -1,5 +1,5 @@
 /**
- * Tests that each decoded stream has its own table of metadata strings (symbols). Consumers iterate
+ * Tests that the `rows` of a decoded stream have their own metadata strings (symbols). Readers iterate
  * over the whole table, so with one table per push, 5,000 streams of 20 lines with trace IDs would
  * take gigabytes.
  */
@@ -28,7 +28,8 @@ function createStreams(streams: number, lines: number) {
   });
   const body = { streams: Array.from({ length: streams }, (_, stream) => jsonStream(stream)) };
   return decodeJson(utf8(JSON.stringify(body))).map((raw) => ({
-    ...raw,
+    labelText: raw.labelText,
+    rows: raw.rows,
     labels: createLabels({}),
   }));
 }

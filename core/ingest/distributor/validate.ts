@@ -5,22 +5,24 @@
 
 import { utf8 } from "../../lib/bytes/text.ts";
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
-import type { Steps } from "../../lib/concurrency/steps.ts";
+import { StepCounter, type Steps } from "../../lib/concurrency/steps.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
-import { type Block, lineBytes, type MetadataColumn } from "../../model/block.ts";
+import type { Block, MetadataColumn } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Limits } from "../../model/limits.ts";
 import type { PushStream } from "../../model/push.ts";
+import { countLineBytes, countRows, type RowRange, rangeOf } from "../../model/row-range.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { NS_PER_MS, nsToMs } from "../../model/time.ts";
 import type { Meter } from "../../ports/meter.ts";
 import { sameLine } from "../../storage/chunk/deduplicate.ts";
+import { getViews } from "../../storage/chunk/head.ts";
 import { metadataBytes } from "../../storage/chunk/metadata-bytes.ts";
 import { compactSymbols, pickRows } from "../../storage/chunk/sort.ts";
 import { SERVICE_NAME } from "../codec/service-name.ts";
 import { Policies } from "./policies.ts";
-import { countDiscarded } from "./received-metrics.ts";
+import { countDiscarded, countMetadataBytes } from "./received-metrics.ts";
 import {
   duplicateName,
   lineTooLong,
@@ -58,15 +60,16 @@ export function* validate(
   const streams: PushStream[] = [];
   let lines = 0;
   let bytes = 0;
+  const counter = new StepCounter();
   for (const stream of pushed) {
-    if (stream.rows.rows === 0) continue;
-    const rows = validation.validateStream(stream);
-    if (rows !== undefined) {
-      streams.push(rows === stream.rows ? stream : { ...stream, rows });
-      lines += rows.rows;
-      bytes += countRateLimitedBytes(rows);
+    const rows = countRows(stream);
+    const valid = rows === 0 ? undefined : validation.validateStream(stream);
+    if (valid !== undefined) {
+      streams.push(valid);
+      lines += countRows(valid);
+      bytes += countLineBytes(valid) + countMetadataBytes(valid);
     }
-    yield;
+    if (counter.endsStep(rows) || valid !== stream) yield;
   }
   validation.recordMetrics(context.tenant, context.meter);
   const { rejectedLines } = validation;
@@ -92,10 +95,12 @@ class Validation {
     this.#nowMs = nsToMs(now);
   }
 
-  /** Returns the valid rows, or undefined if there are none. */
-  validateStream({ labels, labelText, rows: block, memo }: PushStream): Block | undefined {
+  /** Returns the stream with its valid rows, or undefined if there are none. */
+  validateStream(stream: PushStream): PushStream | undefined {
+    const { labels, labelText, memo } = stream;
     const { limits } = this.#entryValidator;
-    if (limits.maxLineSizeTruncate && limits.maxLineSize > 0) this.#truncate(block, limits);
+    if (limits.maxLineSizeTruncate && limits.maxLineSize > 0)
+      this.#truncate(rangeOf(stream), limits);
     const rejection =
       memo?.validUnder === limits
         ? undefined
@@ -106,13 +111,13 @@ class Validation {
             nowMs: this.#nowMs,
           });
     if (rejection !== undefined) {
-      this.#discard(rejection, block.rows, lineBytes(block));
+      this.#discard(rejection, countRows(stream), countLineBytes(stream));
       return undefined;
     }
     if (memo !== undefined) memo.validUnder = limits;
-    const kept = this.#filterEntries(labelText, block);
+    const kept = this.#filterEntries(stream);
     if (kept !== undefined && limits.incrementDuplicateTimestamp)
-      incrementDuplicateTimestamps(kept);
+      incrementDuplicateTimestamps(rangeOf(kept));
     return kept;
   }
 
@@ -134,21 +139,23 @@ class Validation {
     meter.count("loki_mutated_bytes_total", this.#truncated.bytes, labels);
   }
 
-  #filterEntries(labelText: string, block: Block): Block | undefined {
-    const timeHalves = toLanes(block.times);
+  #filterEntries(stream: PushStream): PushStream | undefined {
+    const { batch: block, first, end } = rangeOf(stream);
+    const { labelText } = stream;
+    const timeHalves = getViews(block).lanes;
     // The indexes of the valid rows. The list is created only when a row is rejected.
     let kept: number[] | undefined;
-    for (let row = 0; row < block.rows; row++) {
+    for (let row = first; row < end; row++) {
       const rejection = this.#entryValidator.validate(labelText, block, timeHalves, row);
       if (rejection === undefined) {
         kept?.push(row);
         continue;
       }
-      kept ??= Array.from({ length: row }, (_, index) => index);
+      kept ??= Array.from({ length: row - first }, (_, index) => first + index);
       this.#discard(rejection, 1, block.ends[row]! - block.starts[row]!);
     }
-    if (kept === undefined) return block;
-    return kept.length === 0 ? undefined : selectRows(block, kept);
+    if (kept === undefined) return stream;
+    return kept.length === 0 ? undefined : { ...stream, rows: selectRows(block, kept) };
   }
 
   #discard({ reason, text, status = 400 }: Rejection, lines: number, bytes: number): void {
@@ -162,20 +169,11 @@ class Validation {
     this.#discarded.set(reason, { lines: sum.lines + lines, bytes: sum.bytes + bytes });
   }
 
-  #truncate(block: Block, limits: Limits): void {
-    const cut = truncateLines(block, limits.maxLineSize, limits.maxLineSizeTruncateIdentifier);
+  #truncate(range: RowRange, limits: Limits): void {
+    const cut = truncateLines(range, limits.maxLineSize, limits.maxLineSizeTruncateIdentifier);
     this.#truncated.lines += cut.lines;
     this.#truncated.bytes += cut.bytes;
   }
-}
-
-/** Returns the bytes of lines plus metadata. */
-function countRateLimitedBytes(block: Block): number {
-  let bytes = lineBytes(block);
-  const { metadata } = block;
-  if (metadata === undefined) return bytes;
-  for (let row = 0; row < block.rows; row++) bytes += metadataBytes(metadata, row);
-  return bytes;
 }
 
 // Validates the labels and the policy of a pushed stream.
@@ -319,11 +317,12 @@ export interface Truncated {
  * Truncates lines in place to `maxSize` bytes, ending in `identifier`. This is safe because the
  * distributor owns the buffer and lines only shrink.
  */
-function truncateLines(block: Block, maxSize: number, identifier: string): Truncated {
+function truncateLines(range: RowRange, maxSize: number, identifier: string): Truncated {
+  const { batch: block, first, end } = range;
   const suffix = utf8(identifier).subarray(0, maxSize);
   let lines = 0;
   let bytes = 0;
-  for (let row = 0; row < block.rows; row++) {
+  for (let row = first; row < end; row++) {
     const excess = block.ends[row]! - block.starts[row]! - maxSize;
     if (excess <= 0) continue;
     lines++;
@@ -338,10 +337,10 @@ function truncateLines(block: Block, maxSize: number, identifier: string): Trunc
  * Gives consecutive, different lines distinct timestamps: t, t, t becomes t, t + 1 ns, t + 2 ns. An
  * entry is moved if its timestamp equals the original or adjusted timestamp of the entry before it.
  */
-function incrementDuplicateTimestamps(block: Block): void {
+function incrementDuplicateTimestamps({ batch: block, first, end }: RowRange): void {
   const { times } = block;
-  let previousOriginal = times[0];
-  for (let row = 1; row < block.rows; row++) {
+  let previousOriginal = times[first];
+  for (let row = first + 1; row < end; row++) {
     const time = times[row]!;
     if (
       (time === previousOriginal || time === times[row - 1]) &&

@@ -9,7 +9,8 @@
 
 import { joinHalves, toLanes, toMsCeil } from "../../lib/bytes/timestamp-lanes.ts";
 import { TokenBucket } from "../../lib/concurrency/token-bucket.ts";
-import { type Block, lineBytes } from "../../model/block.ts";
+import type { Block } from "../../model/block.ts";
+import { countLineBytes, type RowRange, type StreamRows } from "../../model/row-range.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { NS_PER_MS, nsToMs } from "../../model/time.ts";
 import {
@@ -18,6 +19,7 @@ import {
   sameTimeAndLine,
   type TimedLines,
 } from "../../storage/chunk/deduplicate.ts";
+import { getViews } from "../../storage/chunk/head.ts";
 import { hashRows } from "../../storage/segment/digests.ts";
 import { passCut } from "./chunk-cuts.ts";
 import { ChunkDigests } from "./chunk-digests.ts";
@@ -56,7 +58,7 @@ export interface PushRateDecision {
 }
 
 export interface AppendResult {
-  /** The indexes of the accepted rows, or undefined if all were accepted. */
+  /** The accepted rows, counted from the start of the range, or undefined if all were accepted. */
   readonly rows: Uint32Array | undefined;
   /** The number of accepted rows. */
   readonly count: number;
@@ -89,7 +91,8 @@ export function lateWindow({ maxChunkAgeMs }: IngesterSettings): bigint {
  * Appends rows to the stream's chunks, starting new chunks as they fill, and reports which rows
  * were accepted. It runs for every pushed line, which is why its steps share one loop.
  */
-export function appendRows(stream: Stream, rows: Block, context: AppendContext): AppendResult {
+export function appendRows(stream: Stream, range: RowRange, context: AppendContext): AppendResult {
+  const { batch: rows, first, end } = range;
   /** Allocated only once a row is skipped, which is rare. */
   let accepted: Uint32Array | undefined;
   let count = 0;
@@ -113,19 +116,19 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
   const { times, starts, ends } = rows;
   // `lanes` views each timestamp as two 32-bit halves, low half first. Comparing halves avoids a
   // BigInt per row, which would cost more than the append.
-  const lanes = toLanes(times);
+  const { lanes } = getViews(rows);
   const lines = { lanes, text: rows.text, starts, ends };
   SCRATCH_TIME[0] = stream.highestTime ?? 0n;
   let newestLow = SCRATCH_TIME_HALVES[0]!;
   let newestHigh = SCRATCH_TIME_HALVES[1]! | 0;
   const { window, pushRate } = context;
-  const hashes = context.settings.isReplicated ? hashRows(rows) : undefined;
+  const hashes = context.settings.isReplicated ? hashRows(rows, first, end) : undefined;
   let hasNewest = stream.highestTime !== undefined;
   let hasAppendedNewest = false;
   /** The last accepted row. While it is -1, the stream's last entry is used. */
   let lastAcceptedRow = -1;
   let openChunk = ifOpen(stream.chunks.findLast(({ lateDay }) => lateDay === undefined));
-  for (let row = 0; row < rows.rows; row++) {
+  for (let row = first; row < end; row++) {
     const low = lanes[2 * row]!;
     const high = lanes[2 * row + 1]! | 0;
     if (
@@ -186,16 +189,16 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
         (stream.lateChunks ??= new Map()).set(lateDay, chunk);
       }
     }
-    if (chunk.builder.append(rows, row) === "duplicate") duplicates++;
+    if (chunk.builder.append(rows, row, end) === "duplicate") duplicates++;
     else {
-      if (hashes !== undefined) chunk.digests?.add(lanes, hashes, row);
+      if (hashes !== undefined) chunk.digests?.add(lanes, hashes, row, first);
       // A row that is newer than another row of this push cannot fall into the indexed time range.
       if (!isNewest || !hasAppendedNewest) chunk.coverage?.noteAppended(times[row]!, context.nowMs);
     }
     chunk.lastUpdatedMs = context.nowMs;
     // `row` is ahead of `count` once an earlier row has been skipped.
-    if (row > count) accepted ??= identityIndexes(count, rows.rows);
-    if (accepted !== undefined) accepted[count] = row;
+    if (row - first > count) accepted ??= identityIndexes(count, end - first);
+    if (accepted !== undefined) accepted[count] = row - first;
     count++;
     lastAcceptedRow = row;
     if (isNewest) {
@@ -219,7 +222,7 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
   }
   return {
     rows:
-      count === rows.rows
+      count === end - first
         ? undefined
         : (accepted ?? identityIndexes(count, count)).subarray(0, count),
     count,
@@ -282,10 +285,10 @@ type RateContext = Pick<AppendContext, "rate" | "nowMs">;
 /** Applies the stream's rate limit to all rows of a push at once. */
 export function rateLimitWholePush(
   stream: Stream,
-  rows: Block,
+  pushed: StreamRows,
   context: RateContext,
 ): PushRateDecision {
-  const size = lineBytes(rows);
+  const size = countLineBytes(pushed);
   if (context.rate === undefined || takeRateTokens(stream, size, context))
     return { rejected: undefined };
   return { rejected: formatStreamRateExceeded(context.rate.rate, stream.labelText, size) };

@@ -37,15 +37,15 @@ export class ChunkDigests implements Digest {
     return digests;
   }
 
-  /** Adds a row, given the timestamps of its block as 32-bit halves and the result of `hashRows`. */
-  add(lanes: Uint32Array, hashes: Int32Array, row: number): void {
+  /** Adds a row, given its block's timestamps as halves and the hashes of the rows from `first` on. */
+  add(lanes: Uint32Array, hashes: Int32Array, row: number, first = 0): void {
     const timeMs = toMsCeil(lanes[2 * row]!, lanes[2 * row + 1]! | 0);
     this.#rows++;
     this.#snapshot = undefined;
     let cell = Math.floor(timeMs / this.#widthMs) - this.#firstCell;
     if (cell < 0 || cell >= this.#cellCount) cell = this.#addCell(timeMs);
-    const a = hashes[2 * row]!;
-    const b = hashes[2 * row + 1]!;
+    const a = hashes[2 * (row - first)]!;
+    const b = hashes[2 * (row - first) + 1]!;
     this.#cells[2 * cell] = (this.#cells[2 * cell]! + a) | 0;
     this.#cells[2 * cell + 1] = (this.#cells[2 * cell + 1]! + b) | 0;
     this.a = (this.a + a) | 0;

@@ -11,8 +11,8 @@
 
 import type { MemoryHolder, MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
-import { type Block, lineBytes } from "../../model/block.ts";
 import { Unavailable } from "../../model/errors.ts";
+import { countLineBytes, countRows, type StreamRows } from "../../model/row-range.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
@@ -125,14 +125,22 @@ export class ChunkMemory {
     this.reclaimSoon();
   }
 
-  /** Reserves the estimated memory for rows that are about to be appended to one stream. */
-  reserveRows(rows: Block): void {
-    this.reserve(STREAM_OVERHEAD_BYTES + lineBytes(rows) + ROW_OVERHEAD_BYTES * rows.rows);
+  /** Reserves the estimated memory for the rows that are about to be appended to some streams. */
+  reserveRows(streams: readonly StreamRows[]): void {
+    let bytes = STREAM_OVERHEAD_BYTES * streams.length;
+    for (const rows of streams)
+      bytes += countLineBytes(rows) + ROW_OVERHEAD_BYTES * countRows(rows);
+    this.reserve(bytes);
   }
 
   reserve(estimatedBytes: number): void {
     this.#unmeasuredBytes += estimatedBytes;
     this.#reservation.forceReserve(estimatedBytes);
+  }
+
+  /** Lowers the estimate, since measuring after each batch of a flush would take quadratic time. */
+  release(bytes: number): void {
+    this.#reservation.release(Math.min(bytes, this.#reservation.usedBytes));
   }
 
   /** Whether the chunks have grown so much that `relieve` should be called. */

@@ -76,8 +76,10 @@ export interface FlusherDeps extends FlushPolicyDeps {
    * by size do not call it.
    */
   readonly onIndexed: (() => Promise<void>) | undefined;
-  /** Called after chunks have left memory. */
-  readonly onReleased: () => void;
+  /** Called after chunks have left memory, with the memory that their lines took. */
+  readonly onReleased: (bytes: number) => void;
+  /** Called at the end of a sweep in which any have. */
+  readonly onSwept: () => void;
   readonly logger: Logger;
   readonly meter: Meter;
 }
@@ -180,13 +182,17 @@ export class Flusher {
     const failures: unknown[] = [];
     let uploaded = false;
     let hasAdopted = false;
+    let hasReleased = false;
+    const releaseExpired = async () => {
+      if (await this.#retained.release({ pacer, onEmptyStream })) hasReleased = true;
+    };
     const upload = async () => {
       try {
         if (await this.#uploadIndex()) uploaded = true;
       } catch (error) {
         failures.push(error);
       }
-      await this.#retained.release({ pacer, onEmptyStream });
+      await releaseExpired();
     };
     const onStored: SweepState["onStored"] = (stream, chunk, indexedMs) => {
       chunk.flushedMs = indexedMs;
@@ -203,7 +209,8 @@ export class Flusher {
     }
     const isUploadDue = isForced || this.#isPeriodicUploadDue();
     if (isUploadDue || uploadIndex || this.#hasUrgentUnindexed()) await upload();
-    else await this.#retained.release({ pacer, onEmptyStream });
+    else await releaseExpired();
+    if (hasReleased) this.#deps.onSwept();
     this.sharing?.log.evict();
     if (this.sharing !== undefined) updateFlushQueueGauges(meter, state.urgentCount);
     // A checkpoint after each poll would write the waiting chunks over and over.
@@ -468,13 +475,15 @@ class RetainedChunks {
     this.#chunks.push({ instance, stream, chunk });
   }
 
-  /** Releases the expired chunks. Calls must not overlap. */
-  async release({ pacer, onEmptyStream }: ReleaseOptions): Promise<void> {
+  /** Releases the expired chunks, and returns whether there were any. Calls must not overlap. */
+  async release({ pacer, onEmptyStream }: ReleaseOptions): Promise<boolean> {
     const nowMs = this.#deps.clock.ticksMs();
     const expired = this.#chunks.filter(({ chunk }) => chunk.expiresMs! <= nowMs);
     this.#chunks = this.#chunks.filter(({ chunk }) => chunk.expiresMs! > nowMs);
+    let bytes = 0;
     for (const retained of expired) {
       const { stream, chunk } = retained;
+      bytes += chunk.builder.memoryBytes;
       stream.removeChunk(chunk);
       // Releasing the blocks is safe. New queries cannot find the chunk, and the buffer of a block
       // is not reused while a running query holds it.
@@ -483,6 +492,7 @@ class RetainedChunks {
       if (stream.chunks.length === 0) onEmptyStream(retained);
       await pacer.step();
     }
-    if (expired.length > 0) this.#deps.onReleased();
+    if (expired.length > 0) this.#deps.onReleased(bytes);
+    return expired.length > 0;
   }
 }

@@ -149,7 +149,8 @@ export class Ingester implements Pusher {
       earlyFlush: this.#earlyFlush,
       sink,
       onIndexed,
-      onReleased: () => this.memory.measure(),
+      onReleased: (bytes) => this.memory.release(bytes),
+      onSwept: () => this.memory.measure(),
     });
   }
 
@@ -215,7 +216,7 @@ export class Ingester implements Pusher {
           failure ??= { error: new Unavailable(this.#rejectReason) };
         if (failure !== undefined) break;
       }
-      for (const { rows } of slices) this.memory.reserveRows(rows);
+      this.memory.reserveRows(slices);
       const batch = appender.appendBatch(slices);
       batches.push(batch);
       // Batches do not wait for each other, so that they share fsyncs.
@@ -275,13 +276,15 @@ export class Ingester implements Pusher {
     }
     await this.#pushWalWriter.write(this.#wal, tenant, batch);
     for (const stream of newSeries) stream.needsSeriesRecord = false;
-    for (const [index, { counter, rows, selection }] of groups.entries()) {
+    for (let index = 0; index < groups.length; index++) {
+      const group = groups[index]!;
       const stream = logged[index]!;
       // The counters differ if the stream has had another append since, which may not be in the WAL
       // yet.
-      if (stream.unloggedCounter === counter) stream.unloggedCounter = undefined;
+      if (stream.unloggedCounter === group.counter) stream.unloggedCounter = undefined;
       // Tails get lines only after the write, so that what they show survives a crash.
-      this.tailers.offer(tenant, stream, rows, selection);
+      if (this.tailers.wants(tenant, stream))
+        this.tailers.offer(tenant, stream, group.rows, group.selection);
     }
   }
 }

@@ -16,6 +16,7 @@ import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import { MemoryExhausted } from "../../model/errors.ts";
 import { getOrInsert, groupBy } from "../../model/maps.ts";
 import type { PushStream } from "../../model/push.ts";
+import { countRows } from "../../model/row-range.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { nsToMs } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -178,7 +179,7 @@ export class LiveIndex {
   }
 
   notePush(instance: Instance, streams: readonly PushStream[]): void {
-    const rows = streams.reduce((sum, stream) => sum + stream.rows.rows, 0);
+    const rows = streams.reduce((sum, stream) => sum + countRows(stream), 0);
     const tenant = this.#getTenant(instance);
     tenant.rowsSinceCut += rows;
     tenant.rowsSinceUpdate += rows;

@@ -10,13 +10,16 @@
 
 import { BufferLease } from "../../lib/bytes/buffer-pool.ts";
 import { release } from "../../lib/bytes/release.ts";
+import { toMsCeil } from "../../lib/bytes/timestamp-lanes.ts";
 import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import { lineBytes, sumRows } from "../../model/block.ts";
 import { MemoryExhausted } from "../../model/errors.ts";
+import { FAST_PATHS } from "../../model/fast-paths.ts";
 import { groupBy } from "../../model/maps.ts";
 import { nsToMsCeil } from "../../model/time.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
+import { getViews } from "../../storage/chunk/head.ts";
 import { computeTimeBounds, groupOverlappingBlocks } from "../../storage/chunk/merge.ts";
 import type { UnflushedChunk } from "../../storage/chunk/unflushed-chunk.ts";
 import { MemoryGroup, type MemoryGroupData } from "../../storage/segment/memory-group.ts";
@@ -70,6 +73,9 @@ const MAX_LOADED_BYTES = 40 << 20;
  * merge, and are soon unused.
  */
 const BUSY_CHUNK_ROWS = 128;
+const CHUNKS_PER_STEP = 32;
+/** A draft reserves at least this much at a time. */
+const RESERVATION_STEP_BYTES = 16 << 10;
 
 export class LiveSegments {
   readonly #storage: SegmentStorage;
@@ -94,7 +100,11 @@ export class LiveSegments {
     try {
       let pending = chunks.toSorted((a, b) => byLabels(a.coverage, b.coverage));
       for (let pass = 0; pass < MAX_CUT_PASSES && pending.length > 0; pass++) {
-        for (const chunk of pending) await this.#indexTail(chunk, draft);
+        for (let index = 0; index < pending.length; index++) {
+          const chunk = pending[index]!;
+          if (!draft.tryAddShortTail(chunk)) await this.#indexTail(chunk, draft);
+          else if (index % CHUNKS_PER_STEP === 0) await pacer.step();
+        }
         await this.#publish(draft);
         pending = pending.filter(({ coverage }) => draft.omitted.delete(coverage));
       }
@@ -266,6 +276,8 @@ class SegmentDraft {
   /** The sources of the previous segment, most of which the next one has too. */
   #previous = new Map<LiveSegment, LoadedSource>();
   #loadedBytes = 0;
+  /** The part of the reservation that no row has taken yet. */
+  #spareBytes = 0;
 
   constructor(
     origin: DraftOrigin,
@@ -321,6 +333,30 @@ class SegmentDraft {
     } finally {
       lease.end();
     }
+  }
+
+  /** The fast path of `addTail`. Returns false, having changed nothing, unless the whole tail fits. */
+  tryAddShortTail({ builder, coverage }: UncoveredChunk): boolean {
+    if (coverage.isStopped || !coverage.hasTail || this.#isMemoryFull) return false;
+    const block = builder.peekTail(coverage.runs.length === 0 ? -Infinity : coverage.tailStartMs);
+    if (block === undefined || block.rows === 0) return false;
+    const { rows, times } = block;
+    const { lanes } = getViews(block);
+    const toMs = (row: number) => toMsCeil(lanes[2 * row]!, lanes[2 * row + 1]! | 0);
+    const textBytes = lineBytes(block);
+    if (rows > this.#countFreeRows(toMs(0), toMs(rows - 1))) return false;
+    if (this.#builder.lineBytes + textBytes >= MAX_LINE_BYTES) return false;
+    if (!FAST_PATHS.shortTails.take()) return false;
+    const maxTime = times[rows - 1]!;
+    coverage.beginIndexing(maxTime);
+    this.#reserve(rows, textBytes, textBytes);
+    this.#builder.addLines(block, rows);
+    this.#extendRun(coverage, { rows, minTime: times[0]!, maxTime });
+    return true;
+  }
+
+  get #isMemoryFull(): boolean {
+    return this.#memory.usedBytes >= MAX_CUT_FRACTION * this.#memory.holder.maxBytes;
   }
 
   /** Copies a run of another segment. Check `hasRoomFor` first. */
@@ -389,6 +425,7 @@ class SegmentDraft {
 
   #startNextSegment(): void {
     this.#memory.resize(this.#loadedBytes);
+    this.#spareBytes = 0;
     this.#builder = new GroupTaskBuilder();
     this.#originMs = undefined;
     this.#runs = [];
@@ -405,8 +442,8 @@ class SegmentDraft {
     handles: readonly BlockHandle[],
     from: bigint,
   ): Promise<bigint | undefined> {
-    const isFull = this.#memory.usedBytes >= MAX_CUT_FRACTION * this.#memory.holder.maxBytes;
-    if (isFull || handles.reduce((sum, { bytes }) => sum + bytes, 0) > MAX_OVERLAPPING_BYTES)
+    const blockBytes = handles.reduce((sum, { bytes }) => sum + bytes, 0);
+    if (this.#isMemoryFull || blockBytes > MAX_OVERLAPPING_BYTES)
       return computeTimeBounds(handles, undefined).minTime;
     const ownsText = handles.length > 1 || handles[0]!.allocatesText;
     const { block, duplicates } = await readMerged(handles, from);
@@ -442,7 +479,12 @@ class SegmentDraft {
 
   #reserve(rows: number, textBytes: number, copiedBytes = 0): void {
     const bytes = BUILD_BYTES_PER_ROW * rows + Math.ceil(textBytes / 2) + copiedBytes;
-    this.#storage.reserve(this.#memory, bytes);
+    if (bytes > this.#spareBytes) {
+      const addedBytes = Math.max(bytes, RESERVATION_STEP_BYTES);
+      this.#storage.reserve(this.#memory, addedBytes);
+      this.#spareBytes += addedBytes;
+    }
+    this.#spareBytes -= bytes;
   }
 }
 

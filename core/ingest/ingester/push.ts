@@ -7,16 +7,25 @@
 
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
-import { type Block, lineBytes } from "../../model/block.ts";
 import type { BadRequest } from "../../model/errors.ts";
 import type { Limits, LimitsProvider } from "../../model/limits.ts";
 import type { PushStream } from "../../model/push.ts";
+import {
+  BatchRows,
+  countLineBytes,
+  countRows,
+  type RowRange,
+  rangeOf,
+} from "../../model/row-range.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Meter } from "../../ports/meter.ts";
-import { sliceRows } from "../../storage/chunk/replicas.ts";
-import { compactSymbols } from "../../storage/chunk/sort.ts";
-import { type EntriesToLog, encodeEntries, encodeSeries } from "../../storage/wal/record.ts";
+import {
+  BatchGroup,
+  type EntriesToLog,
+  encodeEntries,
+  encodeSeries,
+} from "../../storage/wal/record.ts";
 import type { WalWriter } from "../../storage/wal/writer.ts";
 import {
   type AppendResult,
@@ -96,23 +105,20 @@ export class PushAppender {
     const newSeries = new Set<Stream>();
     const logged: Stream[] = [];
     const groups: EntriesToLog[] = [];
+    const nowMs = this.#deps.clock.ticksMs();
     let filledChunkBytes = 0;
     for (const slice of batch) {
-      const { pushed, rows } = slice;
-      const stream = this.#instance.find(pushed.labelText) ?? this.#createStream(slice);
+      const stream = this.#instance.find(slice.pushed.labelText) ?? this.#createStream(slice);
       if (stream === undefined) continue;
       if (stream.needsSeriesRecord) newSeries.add(stream);
-      const appended = this.#append(stream, slice);
+      const appended = this.#append(stream, slice, nowMs);
       filledChunkBytes += appended.filledChunkBytes;
       if (appended.count === 0) continue;
       if (this.#hasWal) stream.unloggedCounter = stream.entryCount;
       logged.push(stream);
-      groups.push({
-        ref: stream.fingerprint,
-        counter: stream.entryCount,
-        rows,
-        selection: appended.rows,
-      });
+      const group = new BatchGroup(slice, stream.fingerprint, stream.entryCount);
+      if (appended.rows !== undefined) group.selection = appended.rows;
+      groups.push(group);
     }
     return { newSeries, logged, groups, filledChunkBytes };
   }
@@ -123,18 +129,18 @@ export class PushAppender {
     return this.#errors.length > 0 ? mergeRejections(this.#errors) : undefined;
   }
 
-  #append(stream: Stream, { pushed, rows }: StreamSlice): AppendResult {
-    const { settings, clock, rates, chunkFactory } = this.#deps;
+  #append(stream: Stream, slice: StreamSlice, nowMs: number): AppendResult {
+    const { pushed } = slice;
+    const { settings, rates, chunkFactory } = this.#deps;
     const { tenant } = this.#instance;
     const { perStreamRateLimit, perStreamRateLimitBurst, shardStreams } = this.#limits;
     if (this.#current?.pushed !== pushed) this.#endStream();
     const current = (this.#current ??= { pushed });
-    const nowMs = clock.ticksMs();
     const burst = Math.max(perStreamRateLimitBurst, 1);
     const rate = perStreamRateLimit > 0 ? { rate: perStreamRateLimit, burst } : undefined;
     if (shardStreams.enabled)
-      current.pushRate ??= rateLimitWholePush(stream, pushed.rows, { rate, nowMs });
-    const appended = appendRows(stream, rows, {
+      current.pushRate ??= rateLimitWholePush(stream, pushed, { rate, nowMs });
+    const appended = appendRows(stream, slice, {
       nowMs,
       window: this.#lateWindow,
       acceptsLate: settings.acceptLateLines,
@@ -146,7 +152,7 @@ export class PushAppender {
       settings,
     });
     if (shardStreams.enabled && appended.count > 0 && !current.isCounted) {
-      rates.add(tenant, stream, lineBytes(pushed.rows));
+      rates.add(tenant, stream, countLineBytes(pushed));
       current.isCounted = true;
     }
     for (const [reason, { lines, bytes }] of appended.discarded)
@@ -166,22 +172,22 @@ export class PushAppender {
     const current = this.#current;
     this.#current = undefined;
     if (current?.rejections === undefined) return;
-    const { labelText, rows } = current.pushed;
+    const { labelText } = current.pushed;
+    const total = countRows(current.pushed);
     const { tenant } = this.#instance;
-    this.#errors.push(
-      createStreamError({ tenant, labelText, ...current.rejections, total: rows.rows }),
-    );
+    this.#errors.push(createStreamError({ tenant, labelText, ...current.rejections, total }));
   }
 
-  #createStream({ pushed, rows }: StreamSlice): Stream | undefined {
+  #createStream(slice: StreamSlice): Stream | undefined {
+    const { pushed } = slice;
     const instance = this.#instance;
     const { tenant } = instance;
     const { meter, ring } = this.#deps;
     const { limit, streams } = computeStreamLimit(this.#limits, ring?.());
     if (instance.streamCount >= streams) {
       this.#endStream();
-      this.#discard("stream_limit", rows.rows, lineBytes(rows));
-      this.#errors.push(createStreamLimitError(tenant, limit, rows.rows));
+      this.#discard("stream_limit", countRows(slice), countLineBytes(slice));
+      this.#errors.push(createStreamLimitError(tenant, limit, countRows(slice)));
       return undefined;
     }
     const stream = instance.create(pushed.labels, pushed.labelText);
@@ -199,9 +205,13 @@ export class PushAppender {
 }
 
 /** Consecutive rows of one pushed stream. */
-interface StreamSlice {
+class StreamSlice extends BatchRows {
   readonly pushed: PushStream;
-  readonly rows: Block;
+
+  constructor({ batch, first, end }: RowRange, pushed: PushStream) {
+    super(batch, first, end);
+    this.pushed = pushed;
+  }
 }
 
 /**
@@ -222,22 +232,19 @@ export function* splitPush(streams: readonly PushStream[]): Generator<StreamSlic
   let batch: StreamSlice[] = [];
   let remainingWeight = BATCH_WEIGHT;
   for (const pushed of streams) {
-    const { rows } = pushed;
-    let first = 0;
+    const range = rangeOf(pushed);
+    let { first } = range;
     do {
       if (remainingWeight <= 0) {
         yield batch;
         batch = [];
         remainingWeight = BATCH_WEIGHT;
       }
-      const { end, weight } = findSliceEnd(rows, first, remainingWeight);
-      batch.push({
-        pushed,
-        rows: end - first === rows.rows ? rows : createSlice(rows, first, end),
-      });
+      const { end, weight } = findSliceEnd(range, first, remainingWeight);
+      batch.push(new StreamSlice({ batch: range.batch, first, end }, pushed));
       remainingWeight -= STREAM_WEIGHT + weight;
       first = end;
-    } while (first < rows.rows);
+    } while (first < range.end);
   }
   yield batch;
 }
@@ -247,7 +254,7 @@ export function* splitPush(streams: readonly PushStream[]): Generator<StreamSlic
  * the weight taken.
  */
 function findSliceEnd(
-  rows: Block,
+  { batch: rows, end: rangeEnd }: RowRange,
   first: number,
   maxWeight: number,
 ): { end: number; weight: number } {
@@ -255,31 +262,15 @@ function findSliceEnd(
   const pairStarts = rows.metadata?.pairStarts;
   let end = first;
   let weight = 0;
-  for (; end < rows.rows && weight < maxWeight; end++) {
+  for (; end < rangeEnd && weight < maxWeight; end++) {
     weight += 1 + (((ends[end]! - starts[end]!) / LINE_BYTES_PER_WEIGHT) | 0);
     if (pairStarts !== undefined) weight += pairStarts[end + 1]! - pairStarts[end]!;
   }
-  if (end === rows.rows) return { end, weight };
+  if (end === rangeEnd) return { end, weight };
   // A duplicate stays in the batch of its original, where it can be detected.
   const lines = { ...rows, lanes: toLanes(rows.times) };
-  while (end < rows.rows && isDuplicateRow(rows, lines, end - 1, end)) end++;
+  while (end < rangeEnd && isDuplicateRow(rows, lines, end - 1, end)) end++;
   return { end, weight };
-}
-
-/** Drops unused symbols, since the WAL and tails iterate over all symbols of every slice. */
-function createSlice(rows: Block, first: number, end: number): Block {
-  const slice = sliceRows(rows, first, end);
-  if (slice.metadata === undefined) return slice;
-  const { symbols, pairStarts, pairs } = slice.metadata;
-  const from = pairStarts[0]!;
-  const to = pairStarts.at(-1)!;
-  // Each pair uses at most two symbols, so a table of this size is not worth compacting.
-  if (symbols.length <= 2 * (to - from)) return slice;
-  const rebased = {
-    pairStarts: pairStarts.map((pairIndex) => pairIndex - from),
-    pairs: pairs.subarray(2 * from, 2 * to),
-  };
-  return compactSymbols({ ...slice, metadata: { symbols, ...rebased } });
 }
 
 /** The size of the cluster, which determines one ingester's share of a global stream limit. */

@@ -45,6 +45,13 @@ export class Tailers {
     return tailer;
   }
 
+  wants(tenant: Tenant, stream: StreamId): boolean {
+    const tailers = this.#byTenant.get(tenant);
+    if (tailers === undefined) return false;
+    for (const tailer of tailers) if (tailer.wants(stream)) return true;
+    return false;
+  }
+
   /** Delivers rows to the matching subscribers, copying them only if there is one. */
   offer(tenant: Tenant, stream: StreamId, rows: Block, accepted: Uint32Array | undefined): void {
     const tailers = this.#byTenant.get(tenant);

@@ -9,9 +9,9 @@
  * (`counter`), so groups that the checkpoint already contains are skipped.
  */
 
-import { lineBytes } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
+import { countLineBytes, rangeOf } from "../../model/row-range.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import { nsToMs } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -176,22 +176,25 @@ export class Recovery {
   #replayEntries({ tenant, groups }: EntriesRecord): void {
     const instance = this.#deps.instances.getOrCreate(requireTenant(tenant));
     const refs = this.#streamsByRef.get(instance.tenant);
+    const nowMs = this.#deps.clock.ticksMs();
+    const window = lateWindow(this.#deps.settings);
+    this.#deps.memory.reserveRows(groups);
     // A counter of 0 means that the record has none, so such a group is never a duplicate.
-    for (const { ref, counter, rows } of groups) {
+    for (const group of groups) {
+      const { ref, counter } = group;
       const stream = refs?.get(ref);
       if (stream === undefined) {
         this.#orphanedGroups++;
       } else if (counter > 0 && counter <= stream.entryCount) {
         this.#duplicateGroups++;
       } else {
-        this.#deps.memory.reserveRows(rows);
         const chunkCount = stream.chunks.length;
         // These rows were already accepted, so ordering and rate limits are turned off.
-        const appended = appendRows(stream, rows, {
+        const appended = appendRows(stream, rangeOf(group), {
           ordered: false,
           pushRate: undefined,
-          nowMs: this.#deps.clock.ticksMs(),
-          window: lateWindow(this.#deps.settings),
+          nowMs,
+          window,
           acceptsLate: true,
           rate: undefined,
           maxListedErrors: 0,
@@ -201,7 +204,7 @@ export class Recovery {
         if (stream.chunks.length > chunkCount)
           for (const chunk of stream.chunks) chunk.isReplayed = true;
         this.#entries += appended.count;
-        this.#bytesSinceCheck += lineBytes(rows);
+        this.#bytesSinceCheck += countLineBytes(group);
         stream.entryCount = Math.max(stream.entryCount, counter);
         instance.raiseCounter(stream.entryCount);
       }

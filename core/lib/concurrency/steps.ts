@@ -16,6 +16,22 @@ export function endsStep(row: number): boolean {
   return (row & (STEP_ROWS - 1)) === STEP_ROWS - 1;
 }
 
+/** A stream costs about as much as this many rows. */
+const STREAM_ROWS = 8;
+
+/** Tells a loop over streams, of which most have few rows, when to yield. */
+export class StepCounter {
+  #rows = 0;
+
+  /** Counts a stream and its rows, or other work of that size. */
+  endsStep(rows: number): boolean {
+    this.#rows += STREAM_ROWS + rows;
+    if (this.#rows < STEP_ROWS) return false;
+    this.#rows = 0;
+    return true;
+  }
+}
+
 export function runStepsSync<T>(steps: Steps<T>): T {
   for (;;) {
     const step = steps.next();

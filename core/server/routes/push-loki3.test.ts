@@ -227,7 +227,7 @@ test("the OpenTelemetry severity number takes precedence over the line's text", 
   const names = { logLevelFields: ["level"], logLevelFromJsonMaxDepth: 2 };
   const assertLevel = (number: string, expected: string) => {
     const pushed = pushStream({ a: "b" }, [[1n, "info", { severity_number: number }]]);
-    const rows = runStepsSync(withLevels([pushed], names))[0]!;
+    const { rows } = runStepsSync(withLevels([pushed], names))[0]!;
     const [_time, _line, storedMetadata] = toRowTuples({ ...pushed, rows })[0]!;
     assert.equal(storedMetadata?.["detected_level"], expected, number);
   };

@@ -9,6 +9,7 @@
 import { release } from "../../lib/bytes/release.ts";
 import type { Block } from "../../model/block.ts";
 import type { ReadLease } from "../../model/read-lease.ts";
+import { nsToMsCeil } from "../../model/time.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import { type ChunkCheckpoint, encodeHead, readCheckpoint } from "./checkpoint.ts";
@@ -19,7 +20,7 @@ import { HeadBlock } from "./head.ts";
 import { MAX_BLOCK_ROWS, MAX_BLOCKS_WITHOUT_TARGET_SIZE } from "./layout.ts";
 import { computeTimeBounds, groupOverlappingBlocks, mergeBlocks } from "./merge.ts";
 import { metadataBytes } from "./metadata-bytes.ts";
-import { SmallHead } from "./small-head.ts";
+import { MAX_SMALL_APPEND_ROWS, SmallHead } from "./small-head.ts";
 import { SymbolTable } from "./symbols.ts";
 
 export interface ChunkOptions extends BlockFormat {
@@ -154,11 +155,11 @@ export class ChunkBuilder {
     return size < targetSize;
   }
 
-  /** Copies a row into the head, cutting a full head first. */
-  append(rows: Block, row: number): "appended" | "duplicate" {
+  /** Copies a row into the head, cutting a full head first. The caller's rows end before `end`. */
+  append(rows: Block, row: number, end = rows.rows): "appended" | "duplicate" {
     if (this.#isHeadFull) this.#cutBefore(rows, row);
     this.#closedSize = undefined;
-    const appended = this.#appendToHead(rows, row);
+    const appended = this.#appendToHead(rows, row, end);
     this.#updateIsHeadFull();
     return appended;
   }
@@ -168,13 +169,16 @@ export class ChunkBuilder {
     this.#isHeadFull = size >= this.#options.blockSize || rows >= MAX_BLOCK_ROWS;
   }
 
-  #appendToHead(rows: Block, row: number): "appended" | "duplicate" {
+  #appendToHead(rows: Block, row: number, end = rows.rows): "appended" | "duplicate" {
     const previousHead = this.#head;
     // Fast path: a head block never reverts to a small head.
     if (previousHead instanceof HeadBlock) return previousHead.append(rows, row);
     const { format } = this.#options;
     const symbols = rows.metadata === undefined ? this.#symbols : this.#ensureSymbols();
-    const next = SmallHead.tryAppend(previousHead, rows, row, { format, symbols });
+    const next =
+      end - row > MAX_SMALL_APPEND_ROWS
+        ? undefined
+        : SmallHead.tryAppend(previousHead, rows, row, { format, symbols });
     if (next !== undefined) {
       this.#head = next;
       return "appended";
@@ -182,7 +186,7 @@ export class ChunkBuilder {
     const headFormat = { format, symbols: this.#ensureSymbols() };
     const head = previousHead.toHeadBlock(headFormat);
     const appended = head.append(rows, row);
-    this.#head = SmallHead.fromHead(head, headFormat, rows.rows - row - 1);
+    this.#head = SmallHead.fromHead(head, headFormat, end - row - 1);
     return appended;
   }
 
@@ -242,6 +246,16 @@ export class ChunkBuilder {
     const handles = this.#blocks.list.map((block) => block.handle(this.#symbols.list, lease));
     if (this.#head.rows > 0) handles.push(this.#head.handle(lease));
     return handles;
+  }
+
+  /**
+   * Returns the rows from a millisecond on, if they are few and all in the head. The block is valid
+   * only until the next call on any chunk; see short-tail.ts.
+   */
+  peekTail(firstMs: number): Block | undefined {
+    const { bounds } = this.#blocks;
+    if (bounds !== undefined && nsToMsCeil(bounds.maxTime) >= firstMs) return undefined;
+    return this.#head.peekTail(firstMs);
   }
 
   /**

@@ -6,13 +6,14 @@
 import { returnBuffer, takeBuffer } from "../../lib/bytes/buffer-pool.ts";
 import { copyBytes, growArray, toDataView } from "../../lib/bytes/copy.ts";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
-import { compareTimes, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
+import { compareTimes, toLanes, toMsCeil } from "../../lib/bytes/timestamp-lanes.ts";
 import { uvarintSize, writeUvarint, writeVarint64 } from "../../lib/bytes/varint.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import type { ReadLease } from "../../model/read-lease.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import { DuplicateDetector, NO_PAIRS, type Pairs } from "./deduplicate.ts";
 import { PAIR_SIZE, type WrittenFormat } from "./layout.ts";
+import { decodeTail, MAX_TAIL_BYTES, MAX_TAIL_ROWS } from "./short-tail.ts";
 import { sortedByTime } from "./sort.ts";
 import type { SymbolTable } from "./symbols.ts";
 
@@ -198,6 +199,27 @@ export class HeadBlock {
     return { minTime, maxTime, rows, bytes, read, content: read };
   }
 
+  /** See `ChunkBuilder.peekTail`. */
+  peekTail(firstMs: number): Block | undefined {
+    if (!this.#isAscending) return undefined;
+    const lanes = this.#lanes;
+    let first = this.#rows;
+    while (first > 0 && toMsCeil(lanes[2 * first - 2]!, lanes[2 * first - 1]! | 0) >= firstMs) {
+      if (this.#rows - --first > MAX_TAIL_ROWS) return undefined;
+    }
+    const { bytes, view: source, size: end } = this.#text;
+    const hasPairs = this.#format >= 4;
+    let start = first === 0 ? 0 : this.#ends[first - 1]!;
+    if (first > 0 && hasPairs) {
+      // The previous row ends with its pairs, which begin with their size.
+      if (bytes[start]! >= 0x80) return undefined;
+      start += 1 + bytes[start]!;
+    }
+    if (end - start > MAX_TAIL_BYTES) return undefined;
+    const symbols = hasPairs ? this.#symbols.list : undefined;
+    return decodeTail({ source, start, end, symbols }, firstMs);
+  }
+
   /**
    * Returns the encoded, uncompressed block. The result is a view unless rows arrived out of order
    * and had to be sorted.
@@ -326,7 +348,7 @@ class HeadText {
   /** Bytes written. Lowering it rolls back later writes. */
   size = 0;
   readonly #initialCapacity: number;
-  #view = NO_VIEW;
+  view = NO_VIEW;
   /** True if the buffer was shared without a lease or is already back in the pool. */
   #isDisowned = false;
 
@@ -348,7 +370,7 @@ class HeadText {
     const { bytes } = this;
     const timestampEnd = writeVarint64(bytes, this.size, lowLane | 0, highLane | 0);
     const offset = writeUvarint(bytes, timestampEnd, size);
-    copyBytes(source, start, end, this.#view, offset);
+    copyBytes(source, start, end, this.view, offset);
     this.size = offset + size;
     return offset;
   }
@@ -382,7 +404,7 @@ class HeadText {
     bytes.set(this.written());
     this.release();
     this.bytes = bytes;
-    this.#view = toDataView(bytes);
+    this.view = toDataView(bytes);
     this.#isDisowned = false;
   }
 }

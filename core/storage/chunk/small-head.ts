@@ -5,19 +5,21 @@
  *
  * A head and its successors share an append-only buffer, so only the newest may be appended to.
  */
+
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block } from "../../model/block.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import { EMPTY_TAIL, splitRows } from "./decode-rows.ts";
 import { getViews, HeadBlock, writePairs } from "./head.ts";
 import { PAIR_SIZE, type WrittenFormat } from "./layout.ts";
+import { decodeTail, MAX_TAIL_BYTES } from "./short-tail.ts";
 import { SymbolTable } from "./symbols.ts";
 
 /** Above these limits a HeadBlock is used. */
 const MAX_ROWS = 48;
 const MAX_SIZE = 8192;
 /** Rows that arrive in larger batches are appended faster to a HeadBlock. */
-const MAX_BATCH_ROWS = 4;
+export const MAX_SMALL_APPEND_ROWS = 4;
 const GROWTH_FACTOR = 1.5;
 
 /** Scratch buffers, copied after each use. An encoded pair takes less than twice `PAIR_SIZE`. */
@@ -53,7 +55,6 @@ export class SmallHead {
     row: number,
     headFormat: HeadFormat,
   ): SmallHead | undefined {
-    if (block.rows - row > MAX_BATCH_ROWS) return undefined;
     const { times, starts, ends, metadata } = block;
     const lineSize = ends[row]! - starts[row]!;
     const hasMetadata = metadata !== undefined && headFormat.format >= 4;
@@ -92,7 +93,7 @@ export class SmallHead {
     headFormat: HeadFormat,
     upcomingRows: number,
   ): SmallHead | HeadBlock {
-    if (head.rows + upcomingRows > MAX_BATCH_ROWS || head.size > MAX_SIZE) return head;
+    if (head.rows + upcomingRows > MAX_SMALL_APPEND_ROWS || head.size > MAX_SIZE) return head;
     return new SmallHead(head, head.payload().slice(), headFormat);
   }
 
@@ -126,6 +127,13 @@ export class SmallHead {
     const tail = this.#format >= 4 ? "sized-pairs" : "none";
     const { list: symbols } = this.#symbols;
     return splitRows(this.payload(), { maxRows: this.rows, tail, symbols });
+  }
+
+  /** See `ChunkBuilder.peekTail`. */
+  peekTail(firstMs: number): Block | undefined {
+    if (this.#buffer.length > MAX_TAIL_BYTES) return undefined;
+    const symbols = this.#format >= 4 ? this.#symbols.list : undefined;
+    return decodeTail({ source: this.#buffer, start: 0, end: this.#length, symbols }, firstMs);
   }
 
   handle(): BlockHandle {

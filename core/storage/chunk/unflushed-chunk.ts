@@ -168,8 +168,8 @@ export class UnflushedChunk {
   }
 
   /** Only a duplicate within the buffer's head is detected. Readers and `encode` drop the others. */
-  append(rows: Block, row: number): "appended" | "duplicate" {
-    return this.#ensureBuffer().append(rows, row);
+  append(rows: Block, row: number, end?: number): "appended" | "duplicate" {
+    return this.#ensureBuffer().append(rows, row, end);
   }
 
   /** Returns handles for all blocks, in the order of their rows' arrival. */
@@ -182,6 +182,13 @@ export class UnflushedChunk {
   bufferedHandles(lease?: ReadLease): BlockHandle[] {
     const handles = this.#buffer?.handles(lease) ?? [];
     return this.#frozen?.handles(lease).concat(handles) ?? handles;
+  }
+
+  /** See `ChunkBuilder.peekTail`. */
+  peekTail(firstMs: number): Block | undefined {
+    if (this.#frozen !== undefined || (this.#parts && this.#parts.lastMs >= firstMs))
+      return undefined;
+    return this.#buffer?.peekTail(firstMs);
   }
 
   /** The rows that are in no part, if they are few. See `ChunkBuilder.smallContent`. */

@@ -4,12 +4,14 @@
  * entry hashes in each cell. The hash and the encoding are stored and sent between processes, so
  * they must not change.
  */
+
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import type { Digests } from "../../model/digests.ts";
 import { Corrupt } from "../../model/errors.ts";
+import { getViews } from "../chunk/head.ts";
 import { TextBuffer } from "./text-buffer.ts";
 import { blockTimestamps } from "./timestamps.ts";
 
@@ -57,18 +59,18 @@ export function computeDigests(
   return { widthMs, firstCell, sums };
 }
 
-/** Returns the hashes that digests sum. Those of row r are at 2r and 2r + 1. */
-export function hashRows({ rows, times, text, starts, ends, metadata }: Block): Int32Array {
-  const hashes = new Int32Array(2 * rows);
-  const timeWords = new Int32Array(times.buffer, times.byteOffset, 2 * rows);
-  const view = toDataView(text);
-  for (let row = 0; row < rows; row++) {
-    hash[0] = timeWords[2 * row]!;
-    hash[1] = timeWords[2 * row + 1]!;
+/** Returns the hashes that digests sum. Those of row `first + r` are at 2r and 2r + 1. */
+export function hashRows(block: Block, first = 0, end = block.rows): Int32Array {
+  const { starts, ends, metadata } = block;
+  const hashes = new Int32Array(2 * (end - first));
+  const { lanes, text } = getViews(block);
+  for (let row = first, position = 0; row < end; row++) {
+    hash[0] = lanes[2 * row]!;
+    hash[1] = lanes[2 * row + 1]!;
     if (metadata !== undefined) sharedPairs.add(metadata, row);
-    mixIn(view, starts[row]!, ends[row]!);
-    hashes[2 * row] = hash[0];
-    hashes[2 * row + 1] = hash[1];
+    mixIn(text, starts[row]!, ends[row]!);
+    hashes[position++] = hash[0];
+    hashes[position++] = hash[1];
   }
   sharedPairs.forget();
   return hashes;
@@ -144,13 +146,15 @@ class PairHashes {
    * from `3 * v`: the name's symbol plus one (0 if empty), and the two halves of the hash.
    */
   #cache = new Int32Array(0);
+  /** Clearing the whole cache would be slow for a few rows of a large batch. */
+  readonly #cachedValues: number[] = [];
 
   add({ symbols, pairStarts, pairs }: MetadataColumn, row: number): void {
     if (symbols !== this.#symbols) {
+      this.forget();
       this.#symbols = symbols;
       const size = 3 * (symbols.length + 1);
       if (size > this.#cache.length) this.#cache = new Int32Array(size);
-      else this.#cache.fill(0, 0, size);
     }
     const cache = this.#cache;
     let firstHalf = hash[0]!;
@@ -164,6 +168,7 @@ class PairHashes {
         hash[1] = 1;
         this.#mixText(symbols[name] ?? "");
         this.#mixText(symbols[value] ?? "");
+        if (cache[3 * value] === 0) this.#cachedValues.push(value);
         cache[3 * value] = name + 1;
         cache[3 * value + 1] = hash[0];
         cache[3 * value + 2] = hash[1];
@@ -178,6 +183,7 @@ class PairHashes {
   /** Drops the reference to the last symbols, which may be a chunk's and may still grow. */
   forget(): void {
     this.#symbols = undefined;
+    while (this.#cachedValues.length > 0) this.#cache[3 * this.#cachedValues.pop()!] = 0;
   }
 
   #mixText(text: string): void {

@@ -1,9 +1,8 @@
 /** The input of a `MemoryGroup` as plain data, so that another thread can build it. */
-import { toDataView } from "../../lib/bytes/copy.ts";
 import { release } from "../../lib/bytes/release.ts";
-import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
+import { getViews } from "../chunk/head.ts";
 import { IntList } from "./int-list.ts";
 import type { Pause } from "./line-parser.ts";
 import type { MemoryGroupData } from "./memory-group.ts";
@@ -58,9 +57,9 @@ export class GroupTaskBuilder {
   #lastSymbols: number[] = [];
 
   /** Copies up to `maxRows` rows, as far as their lines fit into a group. Returns their number. */
-  addLines({ rows, times, text, starts, ends, metadata }: Block, maxRows: number): number {
-    const lanes = toLanes(times);
-    const view = toDataView(text);
+  addLines(block: Block, maxRows: number): number {
+    const { rows, starts, ends, metadata } = block;
+    const { lanes, text: view } = getViews(block);
     let row = 0;
     for (; row < rows && row < maxRows && this.lineBytes < MAX_LINE_BYTES; row++) {
       this.#text.copy(view, starts[row]!, ends[row]!);

@@ -7,13 +7,14 @@
  * In memory, row i has the metadata pairs from `pairStarts[i]` up to `pairStarts[i + 1]`, each being two
  * indexes into `symbols`.
  */
-import { toDataView } from "../../lib/bytes/copy.ts";
+import { growArray } from "../../lib/bytes/copy.ts";
 import type { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { sharedTextCache } from "../../lib/bytes/text-cache.ts";
-import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
+import type { RowRange } from "../../model/row-range.ts";
+import { getViews } from "../chunk/head.ts";
 
 /** Writes the streams of one record. */
 export class RowWriter {
@@ -22,9 +23,6 @@ export class RowWriter {
   readonly #baseHigh: number;
   readonly #delta = new Uint32Array(2);
   readonly #metadataWriter = new MetadataWriter();
-  /** Caches a view of the last text buffer, which the streams of one push usually share. */
-  #text: Uint8Array | undefined;
-  #view: DataView | undefined;
 
   constructor(out: ByteWriter, base: bigint) {
     this.#out = out;
@@ -33,35 +31,33 @@ export class RowWriter {
 
   /**
    * Writes a stream's row count and rows. If `selection` is given, only those rows are written, in
-   * that order.
+   * that order. It counts from the start of the range.
    */
-  write(rows: Block, selection: Uint32Array | undefined): void {
-    const { text, starts, ends, metadata } = rows;
-    if (text !== this.#text) {
-      this.#text = text;
-      this.#view = toDataView(text);
-    }
+  write({ batch, first, end }: RowRange, selection: Uint32Array | undefined): void {
+    const { starts, ends, metadata } = batch;
     const out = this.#out;
     const delta = this.#delta;
     // Each timestamp is viewed as two 32-bit words, low word first.
-    const timeWords = toLanes(rows.times);
-    if (metadata !== undefined) this.#metadataWriter.startStream(metadata);
-    const count = selection === undefined ? rows.rows : selection.length;
+    const { lanes: timeWords, text } = getViews(batch);
+    if (metadata !== undefined) this.#metadataWriter.useSymbols(metadata.symbols);
+    const count = selection === undefined ? end - first : selection.length;
     out.uvarint(count);
     for (let index = 0; index < count; index++) {
-      const row = selection === undefined ? index : selection[index]!;
+      const row = first + (selection === undefined ? index : selection[index]!);
       const low = timeWords[2 * row]!;
       delta[0] = low - this.#baseLow;
       const borrow = low < this.#baseLow ? 1 : 0;
       delta[1] = timeWords[2 * row + 1]! - this.#baseHigh - borrow;
       out.varint64From(delta, 0);
       out.uvarint(ends[row]! - starts[row]!);
-      out.copy(this.#view!, starts[row]!, ends[row]!);
+      out.copy(text, starts[row]!, ends[row]!);
       if (metadata === undefined) out.u8(0);
       else this.#metadataWriter.write(out, metadata, row);
     }
   }
 }
+
+const NO_BOUNDS = new Int32Array(0);
 
 /**
  * Writes structured metadata. Each string is UTF-8-encoded once; later uses copy its bytes from
@@ -72,12 +68,13 @@ class MetadataWriter {
    * The start and end offset of each symbol in the output. The end is 0 until the symbol is first
    * written.
    */
-  #bounds = new Int32Array(64);
+  #bounds: Int32Array = NO_BOUNDS;
+  /** Streams of one batch may alternate with others, and its table may be large. */
+  readonly #boundsBySymbols = new Map<readonly string[], Int32Array>();
 
-  startStream({ symbols }: MetadataColumn): void {
-    const size = 2 * symbols.length + 2;
-    if (size > this.#bounds.length) this.#bounds = new Int32Array(2 * size);
-    else this.#bounds.fill(0, 0, size);
+  useSymbols(symbols: readonly string[]): void {
+    this.#bounds = this.#boundsBySymbols.get(symbols) ?? new Int32Array(2 * symbols.length + 2);
+    this.#boundsBySymbols.set(symbols, this.#bounds);
   }
 
   write(out: ByteWriter, { symbols, pairStarts, pairs }: MetadataColumn, row: number): void {
@@ -108,50 +105,77 @@ class MetadataWriter {
   }
 }
 
-/**
- * Reads one stream's row count and rows. The block's lines point into the cursor's bytes and are
- * not copied.
- */
-export function readRows(cursor: ByteCursor, base: bigint, options: { metadata: boolean }): Block {
-  const count = cursor.uvarint();
-  // A row takes at least two bytes. Checking first keeps a corrupt count from allocating memory.
-  if (count > cursor.remaining / 2)
-    throw new Corrupt(`${count} entries in ${cursor.remaining} bytes`);
-  const times = new BigInt64Array(count);
-  const timeWords = toLanes(times);
-  const starts = new Uint32Array(count);
-  const ends = new Uint32Array(count);
-  const metadata = options.metadata ? new MetadataReader(count) : undefined;
-  const [baseLow, baseHigh] = splitInt64(base);
+const INITIAL_ROWS = 128;
 
-  for (let row = 0; row < count; row++) {
-    cursor.varint64Into(timeWords, row);
-    const low = timeWords[2 * row]! + baseLow;
-    timeWords[2 * row] = low;
-    const carry = low > 0xffffffff ? 1 : 0;
-    timeWords[2 * row + 1] = timeWords[2 * row + 1]! + baseHigh + carry;
-    const size = cursor.uvarint();
-    starts[row] = cursor.offset;
-    cursor.skip(size);
-    ends[row] = cursor.offset;
-    metadata?.read(cursor, row);
-  }
-  const block: Block = { rows: count, times, text: cursor.bytes, starts, ends };
-  const column = metadata?.column();
-  return column === undefined ? block : { ...block, metadata: column };
-}
-
-/** Gathers the structured metadata of rows: names and values in one table of symbols. */
-class MetadataReader {
-  readonly #pairStarts: Uint32Array;
+/** Reads the streams of one record into one batch, whose lines point into the cursor's bytes. */
+export class RowReader {
+  /** The number of rows so far. */
+  rows = 0;
+  readonly #cursor: ByteCursor;
+  readonly #baseLow: number;
+  readonly #baseHigh: number;
+  readonly #hasMetadata: boolean;
+  #timeWords = new Uint32Array(2 * INITIAL_ROWS);
+  #starts = new Uint32Array(INITIAL_ROWS);
+  #ends = new Uint32Array(INITIAL_ROWS);
+  #pairStarts = new Uint32Array(INITIAL_ROWS + 1);
   readonly #symbols = new Map<string, number>();
   readonly #pairs: number[] = [];
 
-  constructor(rows: number) {
-    this.#pairStarts = new Uint32Array(rows + 1);
+  constructor(cursor: ByteCursor, base: bigint, options: { metadata: boolean }) {
+    this.#cursor = cursor;
+    [this.#baseLow, this.#baseHigh] = splitInt64(base);
+    this.#hasMetadata = options.metadata;
   }
 
-  read(cursor: ByteCursor, row: number): void {
+  /** Reads one stream's row count and rows. */
+  read(): void {
+    const cursor = this.#cursor;
+    const count = cursor.uvarint();
+    // A row takes at least two bytes. Checking first keeps a corrupt count from allocating memory.
+    if (count > cursor.remaining / 2)
+      throw new Corrupt(`${count} entries in ${cursor.remaining} bytes`);
+    const end = this.rows + count;
+    if (end > this.#starts.length) this.#grow(Math.max(end, 2 * this.#starts.length));
+    const timeWords = this.#timeWords;
+    for (let row = this.rows; row < end; row++) {
+      cursor.varint64Into(timeWords, row);
+      const low = timeWords[2 * row]! + this.#baseLow;
+      timeWords[2 * row] = low;
+      const carry = low > 0xffffffff ? 1 : 0;
+      timeWords[2 * row + 1] = timeWords[2 * row + 1]! + this.#baseHigh + carry;
+      const size = cursor.uvarint();
+      this.#starts[row] = cursor.offset;
+      cursor.skip(size);
+      this.#ends[row] = cursor.offset;
+      if (this.#hasMetadata) this.#readPairs(cursor, row);
+    }
+    this.rows = end;
+  }
+
+  take(): Block {
+    const { rows } = this;
+    const text = this.#cursor.bytes;
+    const times = new BigInt64Array(this.#timeWords.buffer, 0, rows);
+    const starts = this.#starts.subarray(0, rows);
+    const ends = this.#ends.subarray(0, rows);
+    if (this.#pairs.length === 0) return { rows, times, text, starts, ends };
+    const metadata = {
+      symbols: [...this.#symbols.keys()],
+      pairStarts: this.#pairStarts.subarray(0, rows + 1),
+      pairs: new Uint32Array(this.#pairs),
+    };
+    return { rows, times, text, starts, ends, metadata };
+  }
+
+  #grow(rows: number): void {
+    this.#timeWords = growArray(this.#timeWords, 2 * rows);
+    this.#starts = growArray(this.#starts, rows);
+    this.#ends = growArray(this.#ends, rows);
+    this.#pairStarts = growArray(this.#pairStarts, rows + 1);
+  }
+
+  #readPairs(cursor: ByteCursor, row: number): void {
     const pairs = this.#pairs;
     for (let left = 2 * cursor.uvarint(); left > 0; left--) {
       const size = cursor.uvarint();
@@ -161,16 +185,6 @@ class MetadataReader {
       );
     }
     this.#pairStarts[row + 1] = pairs.length >> 1;
-  }
-
-  /** Returns the metadata column, or undefined if no row has metadata. */
-  column(): MetadataColumn | undefined {
-    if (this.#pairs.length === 0) return undefined;
-    return {
-      symbols: [...this.#symbols.keys()],
-      pairStarts: this.#pairStarts,
-      pairs: new Uint32Array(this.#pairs),
-    };
   }
 
   #intern(symbol: string): number {

@@ -3,13 +3,15 @@
  * Entries are read in all three of Loki's versions and written in the newest, type 5. Checkpoint
  * records are in checkpoint-record.ts.
  */
+
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import type { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Label, Labels } from "../../model/labels.ts";
+import { BatchRows, type RowRange, rangeOf } from "../../model/row-range.ts";
 import { type CheckpointSeries, decodeCheckpointSeries } from "./checkpoint-record.ts";
-import { RowWriter, readRows } from "./entries.ts";
+import { RowReader, RowWriter } from "./entries.ts";
 import { RECORD } from "./layout.ts";
 
 /** The streams that a push created. */
@@ -67,6 +69,19 @@ export interface EntriesToLog {
   readonly selection?: Uint32Array | undefined;
 }
 
+/** A group whose rows are a part of the batch of its push or record. */
+export class BatchGroup extends BatchRows implements EntriesGroup, EntriesToLog {
+  readonly ref: bigint;
+  readonly counter: number;
+  declare selection?: Uint32Array | undefined;
+
+  constructor({ batch, first, end }: RowRange, ref: bigint, counter: number) {
+    super(batch, first, end);
+    this.ref = ref;
+    this.counter = counter;
+  }
+}
+
 /**
  * Writes an entries record of type 5 and returns its entry count. As in Loki, empty streams are
  * omitted, and nothing is written if all are empty.
@@ -78,13 +93,15 @@ export function encodeEntries(
 ): number {
   let entries = 0;
   let writer: RowWriter | undefined;
-  for (const { ref, counter, rows, selection } of groups) {
-    const count = selection === undefined ? rows.rows : selection.length;
+  for (const group of groups) {
+    const { ref, counter, selection } = group;
+    const range = rangeOf(group);
+    const count = selection === undefined ? range.end - range.first : selection.length;
     if (count === 0) continue;
     // The first non-empty stream writes the header. Timestamps are stored relative to its first
     // entry.
     if (writer === undefined) {
-      const base = rows.times[selection === undefined ? 0 : selection[0]!]!;
+      const base = range.batch.times[range.first + (selection?.[0] ?? 0)]!;
       out.u8(RECORD.entries3);
       out.string(tenant);
       out.u64(base);
@@ -93,7 +110,7 @@ export function encodeEntries(
     entries += count;
     out.u64(ref);
     out.size64(counter);
-    writer.write(rows, selection);
+    writer.write(range, selection);
   }
   return entries;
 }
@@ -134,12 +151,18 @@ function readSeries(cursor: ByteCursor): SeriesRecord {
 function readEntries(cursor: ByteCursor, type: number): EntriesRecord {
   const tenant = cursor.string();
   const base = cursor.i64();
-  const groups: EntriesGroup[] = [];
+  const reader = new RowReader(cursor, base, { metadata: type === RECORD.entries3 });
+  const headers: { ref: bigint; counter: number; first: number; end: number }[] = [];
   while (cursor.remaining > 0) {
     const ref = cursor.u64();
     const counter = type === RECORD.entries1 ? 0 : cursor.size64();
-    const rows = readRows(cursor, base, { metadata: type === RECORD.entries3 });
-    groups.push({ ref, counter, rows });
+    const first = reader.rows;
+    reader.read();
+    headers.push({ ref, counter, first, end: reader.rows });
   }
+  const batch = reader.take();
+  const groups = headers.map(
+    ({ ref, counter, first, end }) => new BatchGroup({ batch, first, end }, ref, counter),
+  );
   return { kind: "entries", tenant, groups };
 }

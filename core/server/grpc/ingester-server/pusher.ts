@@ -6,6 +6,7 @@ import { toRpcFailure } from "../../../cluster/rpc/status.ts";
 import { decodeProto } from "../../../ingest/codec/decode-proto.ts";
 import { sharedLabelCache } from "../../../ingest/codec/label-cache.ts";
 import { MemoryBudget } from "../../../lib/concurrency/memory-budget.ts";
+import { BatchStream } from "../../../model/push.ts";
 import type { Tenant } from "../../../model/tenant.ts";
 import type { Pusher } from "../../../ports/pusher.ts";
 import type { RpcHandlers } from "../../../ports/rpc.ts";
@@ -37,9 +38,9 @@ export function servePusher(
           if (memory.usedBytes === 0) reservation.forceReserve(reservedBytes);
           else reservation.reserve(reservedBytes);
           const tenant = getPushTenant(call);
-          const streams = decodeProto(bytes).map(({ labelText: text, rows }) => {
-            const { labels, labelText } = resolveLabels(tenant, text);
-            return { labels, labelText, rows };
+          const streams = decodeProto(bytes).map((raw) => {
+            const { labels, labelText } = resolveLabels(tenant, raw.labelText);
+            return new BatchStream(raw, labels, labelText);
           });
           await pusher.push(tenant, streams);
           return EMPTY_RESPONSE;
