@@ -297,3 +297,24 @@ test("the panels of a dashboard wait for as long as those before them keep finis
     [],
   );
 });
+
+for (const isWorking of [true, false]) {
+  const outcome = isWorking ? "wait for a slow one that works" : "get 429 behind one that hangs";
+  test(`the panels of a dashboard ${outcome}`, async () => {
+    const { clock, memory } = setUp();
+    const panel = async (reservation: MemoryReservation) => {
+      reservation.reserve(40 * MB);
+      // It takes three times as long as others wait for a queue that stands still.
+      for (let step = 0; step < 10; step++) {
+        await clock.sleep(300);
+        if (isWorking) reservation.reserve(1000);
+      }
+    };
+    const results = Promise.allSettled([1, 2, 3].map(() => memory.run(panel, neverAborted)));
+    for (let ms = 0; ms < 10_000; ms += 25) await clock.advance(25);
+    const statuses = (await results).map((result) =>
+      "reason" in result ? result.reason.status : 200,
+    );
+    assert.deepEqual(statuses, isWorking ? [200, 200, 200] : [200, 429, 429]);
+  });
+}

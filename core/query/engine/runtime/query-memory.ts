@@ -56,6 +56,9 @@ const FULL_FRACTION = 3 / 4;
 const BLOCKING_GC_FRACTION = 1 / 16;
 /** The reason that is given when a query has waited in vain. Frontends recognize it. */
 export const MEMORY_WAIT_EXPIRED = "no memory became free within querier.memory_wait";
+/** A query whose progress extends the wait of others holds more than this fraction of the pool. */
+const MIN_AHEAD_FRACTION = 1 / 32;
+const POLLS_PER_WAIT = 8;
 const RETRY = Symbol("retry");
 const WAIT_EXPIRED = Symbol("wait expired");
 const MAX_QUEUED_QUERIES = 1000;
@@ -91,6 +94,7 @@ export class QueryMemory {
   readonly #partAdmission: Semaphore;
   /** The signals of the queries that are waiting to restart. */
   readonly #awaitingRestart = new Set<AbortSignal>();
+  readonly #running = new Map<MemoryReservation, QueryRank>();
   #lastProgressMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: QueryMemoryDeps) {
@@ -192,14 +196,29 @@ export class QueryMemory {
     }
   }
 
-  /** The wait begins anew whenever a waiting query restarts. The query's own timeout bounds it. */
+  /**
+   * The wait begins anew whenever a waiting query restarts, and while a large query that is ahead of
+   * this one still works, which shows in its memory. The query's own timeout bounds it.
+   */
   async #abortWhenStalled(timeout: AbortController): Promise<void> {
-    const { clock, waitMs } = this.#deps;
-    let remainingMs = waitMs;
-    do {
-      await clock.sleep(remainingMs, timeout.signal);
-      remainingMs = this.#lastProgressMs + waitMs - clock.ticksMs();
-    } while (remainingMs > 0 && !timeout.signal.aborted);
+    const { clock, waitMs, pool } = this.#deps;
+    const earlier = new Set(this.#running.keys());
+    const sumMemoryAhead = () => {
+      let bytes = 0;
+      for (const [reservation, rank] of this.#running) {
+        const isLarge = reservation.peakBytes > MIN_AHEAD_FRACTION * pool.limitBytes;
+        if (isLarge && (rank === "priority" || earlier.has(reservation)))
+          bytes += reservation.usedBytes;
+      }
+      return bytes;
+    };
+    let progressMs = clock.ticksMs();
+    for (let remainingMs = waitMs; remainingMs > 0 && !timeout.signal.aborted; ) {
+      const before = sumMemoryAhead();
+      await clock.sleep(Math.min(remainingMs, waitMs / POLLS_PER_WAIT), timeout.signal);
+      if (sumMemoryAhead() !== before) progressMs = clock.ticksMs();
+      remainingMs = Math.max(progressMs, this.#lastProgressMs) + waitMs - clock.ticksMs();
+    }
     timeout.abort(WAIT_EXPIRED);
   }
 
@@ -216,6 +235,7 @@ export class QueryMemory {
   async #attempt<T>(work: Work<T>, rank: QueryRank) {
     const { pool } = this.#deps;
     const reservation = pool.createReservation(rank);
+    this.#running.set(reservation, rank);
     let wasExhausted = false;
     try {
       return await work(reservation);
@@ -231,6 +251,7 @@ export class QueryMemory {
         throw createTooLargeError(wanted, pool);
       return RETRY;
     } finally {
+      this.#running.delete(reservation);
       reservation.close();
       this.#collectGarbageIfNeeded(reservation.peakBytes, wasExhausted);
     }
