@@ -61,6 +61,8 @@ const MAX_WAITING_BYTES = 256 << 20;
 const LAST_LINE_MS = 60_000;
 const PUSH_WAIT_MS = 3000;
 const RECLAIM_PERIOD_MS = 30_000;
+/** Periodic measurements are this far apart for each stream, which keeps them below 1% of a core. */
+const MEASURE_INTERVAL_MS_PER_STREAM = 0.3;
 const STREAMS_PER_STEP = 256;
 
 export interface ChunkMemoryDeps {
@@ -101,6 +103,7 @@ export class ChunkMemory {
   #nextReclaimMs = 0;
   #mustRewriteFiles = false;
   #unmeasuredBytes = 0;
+  #nextCheckMs = 0;
   #relieving: Promise<void> | undefined;
 
   constructor(deps: ChunkMemoryDeps) {
@@ -116,6 +119,7 @@ export class ChunkMemory {
 
   /** Makes the next `relieve` look for unused disk space. */
   reclaimSoon(): void {
+    this.#nextCheckMs = 0;
     this.#nextReclaimMs = 0;
   }
 
@@ -215,6 +219,11 @@ export class ChunkMemory {
     return this.#relieving;
   }
 
+  /** Call it periodically. It skips `relieve` if there are very many streams and that ran recently. */
+  async check(): Promise<void> {
+    if (this.#deps.clock.ticksMs() >= this.#nextCheckMs) await this.relieve();
+  }
+
   /** Resolves when no spill is running. */
   get idle(): Promise<void> {
     return this.#relieving ?? Promise.resolve();
@@ -227,6 +236,9 @@ export class ChunkMemory {
   async #relieve(ceilingBytes: number): Promise<void> {
     const { clock, startFlush } = this.#deps;
     const pacer = new Pacer(clock, undefined, "flush");
+    this.#nextCheckMs = clock.ticksMs();
+    for (const { streamCount } of this.#deps.instances)
+      this.#nextCheckMs += MEASURE_INTERVAL_MS_PER_STREAM * streamCount;
     let usage = this.measure();
     const spill = async (matches: ChunkFilter, bytes: number) => {
       if (bytes <= 0) return;
@@ -262,7 +274,7 @@ export class ChunkMemory {
     if (this.#mustRewriteFiles) this.#partFiles?.rewriteAll();
     this.#mustRewriteFiles = false;
     this.#nextReclaimMs = clock.ticksMs() + RECLAIM_PERIOD_MS;
-    if (await this.#partFiles?.reclaim(instances, pacer)) this.reclaimSoon();
+    if (await this.#partFiles?.reclaim(instances, pacer)) this.#nextReclaimMs = 0;
   }
 
   /**

@@ -219,13 +219,13 @@ export class Ingester implements Pusher {
       this.memory.reserveRows(slices);
       const batch = appender.appendBatch(slices);
       batches.push(batch);
+      this.liveIndex?.notePush(this.instance(tenant), batch);
       // Batches do not wait for each other, so that they share fsyncs.
       const write = this.#commitBatch(tenant, batch).catch((error) => {
         failure ??= { error };
       });
       writes.push(write);
     }
-    this.liveIndex?.notePush(this.instance(tenant), streams);
     if (this.memory.isMeasurementDue) void this.memory.relieve();
     await Promise.all(writes);
     if (failure !== undefined) throw failure.error;

@@ -321,7 +321,7 @@ export class IngesterLifecycle {
   async #checkBacklog(): Promise<void> {
     const ingester = this.#ingester;
     this.#storeHealth.check();
-    await ingester.memory.relieve();
+    await ingester.memory.check();
     ingester.backlog.update(ingester.memory.spilledBytes, {
       isStoreDown: this.#storeHealth.outageMs > 0,
     });

@@ -37,6 +37,7 @@ import { times } from "../../storage/segment/testing/random-text.ts";
 import { access, indexInputs } from "../../storage/segment/testing/segments.ts";
 import type { ChunkSink } from "../../storage/store/sink.ts";
 import { Ingester } from "./ingester.ts";
+import type { Ownership } from "./ownership.ts";
 import { DEFAULT_INGESTER, type IngesterSettings } from "./settings.ts";
 import { IngesterSource } from "./source.ts";
 import { SpillFiles } from "./spill-files.ts";
@@ -538,4 +539,32 @@ test("a damaged part does not keep purged lines on the disk, and is still detect
   await testbed.spill();
   assert.doesNotMatch(await testbed.readFiles(), /topsecret/);
   await assert.rejects(readText((await testbed.spans())[0]!), /is damaged/);
+});
+
+test("a cut of a large tenant visits the streams with new lines, and all others now and then", async () => {
+  const testbed = new Testbed();
+  const { ingester, clock } = testbed;
+  const line = () => [{ time: clock.now(), line: "a" }];
+  for (let app = 0; app < 1000; app++) await testbed.push(`${app}`, line());
+  let rank = 1;
+  let lookups = 0;
+  const locate = () => {
+    lookups++;
+    return { rank };
+  };
+  ingester.ownership = { refresh() {}, locate } as unknown as Ownership;
+  await testbed.index();
+  assert.equal(lookups, 1000);
+  const countIndexed = () =>
+    [...ingester.instances().chunks()].filter(({ coverage }) => coverage?.hasTail === false).length;
+
+  // This replica becomes the owner. The bulk of new lines makes the next cut due at once.
+  rank = 0;
+  ingester.liveIndex!.noteQuery(ingester.instance(SINGLE_TENANT));
+  const bulk = times(30_000, (row) => ({ time: clock.now() + BigInt(row), line: "b" }));
+  await testbed.push("0", bulk);
+  await ingester.liveIndex!.update();
+  assert.deepEqual([lookups, countIndexed()], [1001, 1]);
+  await testbed.index();
+  assert.equal(countIndexed(), 1000);
 });

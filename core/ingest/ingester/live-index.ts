@@ -15,7 +15,6 @@ import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import { MemoryExhausted } from "../../model/errors.ts";
 import { getOrInsert, groupBy } from "../../model/maps.ts";
-import type { PushStream } from "../../model/push.ts";
 import { countRows } from "../../model/row-range.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { nsToMs } from "../../model/time.ts";
@@ -27,6 +26,7 @@ import type { OffloadGroupTask } from "../../storage/segment/memory-group-task.t
 import { ChunkCoverage, countCoveredRows, WEEK_MS } from "./chunk-coverage.ts";
 import type { Instance } from "./instance.ts";
 import { LiveSegments, type UncoveredChunk } from "./live-segments.ts";
+import type { AppendedBatch } from "./push.ts";
 import { SegmentStorage } from "./segment-storage.ts";
 import type { IngesterSettings } from "./settings.ts";
 import type { SpillFiles } from "./spill-files.ts";
@@ -67,6 +67,11 @@ const BULK_ROWS = 8192;
 const BULK_CUT_INTERVAL_MS = 60_000;
 /** After memory ran short, nothing is built for this long, since it might be evicted at once. */
 const MEMORY_BACKOFF_MS = 30_000;
+/**
+ * Between two visits of all its streams, a large tenant's cuts look only at those with new lines. This
+ * time for each stream is how long a replica may take to notice that it has become their owner.
+ */
+const VISIT_INTERVAL_MS_PER_STREAM = 0.5;
 const STREAMS_PER_STEP = 256;
 const NO_CHUNKS: readonly MemChunk[] = [];
 
@@ -92,6 +97,10 @@ interface TenantState {
   isBulkLoading: boolean;
   /** Whether chunks may have unindexed lines even if nothing was pushed since the last cut. */
   hasBacklog: boolean;
+  /** The streams that have got lines since the last cut, or in which it found unindexed ones. */
+  changed: Set<Stream>;
+  /** When a cut must visit all streams again. */
+  nextVisitMs: number;
   lastCutMs: number;
   lastQueryMs: number;
   /** Until then it is cut as often as a tenant with few streams. */
@@ -128,7 +137,7 @@ export class LiveIndex {
   /** Gives up the disk space of the index. */
   leaveDisk(): void {
     this.#storage.leaveDisk();
-    for (const tenant of this.#tenants.values()) tenant.hasBacklog = true;
+    for (const tenant of this.#tenants.values()) noteLostRuns(tenant);
   }
 
   /** Has the words of a tenant's lines that are stored by now removed from the index. */
@@ -178,9 +187,10 @@ export class LiveIndex {
     return tails;
   }
 
-  notePush(instance: Instance, streams: readonly PushStream[]): void {
-    const rows = streams.reduce((sum, stream) => sum + countRows(stream), 0);
+  notePush(instance: Instance, { logged, groups }: AppendedBatch): void {
+    const rows = groups.reduce((sum, group) => sum + countRows(group), 0);
     const tenant = this.#getTenant(instance);
+    for (const stream of logged) tenant.changed.add(stream);
     tenant.rowsSinceCut += rows;
     tenant.rowsSinceUpdate += rows;
   }
@@ -242,7 +252,7 @@ export class LiveIndex {
         if (segments.list.length === 0 && !tenant.cutting) tenant.segmentsByWeek.delete(week);
       }
     } catch (err) {
-      tenant.hasBacklog = true;
+      noteLostRuns(tenant);
       this.#storage.noteShortMemory();
       this.#mergesPausedUntilMs = clock.ticksMs() + MEMORY_BACKOFF_MS;
       this.#logFailure(instance, err);
@@ -303,9 +313,15 @@ export class LiveIndex {
     const tenant = this.#getTenant(instance);
     const nowMs = this.#deps.clock.ticksMs();
     const chunks: UncoveredChunk[] = [];
-    tenant.hasBacklog = false;
+    const visitsAll = instance.streamCount < MANY_STREAMS || nowMs >= tenant.nextVisitMs;
+    const streams = visitsAll ? instance.streams() : tenant.changed;
+    tenant.changed = new Set();
+    if (visitsAll) {
+      tenant.hasBacklog = false;
+      tenant.nextVisitMs = nowMs + VISIT_INTERVAL_MS_PER_STREAM * instance.streamCount;
+    }
     let visited = 0;
-    for (const stream of instance.streams()) {
+    for (const stream of streams) {
       // The chunks of other owners are not looked at, but this replica may become their owner.
       const isAnswered = this.#answersFor(instance, stream);
       tenant.hasBacklog ||= !isAnswered;
@@ -313,6 +329,7 @@ export class LiveIndex {
         if (!hasUnindexedLines(chunk)) continue;
         // The chunk may be skipped, or its cut may fail, so the next cut must look again.
         tenant.hasBacklog = true;
+        tenant.changed.add(stream);
         if (this.#isLeftToFlush(chunk, tenant)) continue;
         chunk.coverage ??= new ChunkCoverage(stream, chunk.builder.bounds().minTime);
         if (nowMs >= chunk.coverage.pausedUntilMs)
@@ -350,7 +367,7 @@ export class LiveIndex {
     const targetBytes = Math.max(memory.usedBytes - bytes, this.#storage.protectedBytes);
     if (memory.usedBytes <= targetBytes) return;
     for (const tenant of [...this.#tenants.values()].sort(byLastQuery)) {
-      tenant.hasBacklog = true;
+      noteLostRuns(tenant);
       for (const segments of tenant.segmentsByWeek.values())
         while (memory.usedBytes > targetBytes && segments.list.length > 0) segments.evictNewest();
     }
@@ -369,6 +386,8 @@ export class LiveIndex {
       isBulkLoading: false,
       // The tenant's first lines may have come from a WAL replay.
       hasBacklog: true,
+      changed: new Set(),
+      nextVisitMs: Number.NEGATIVE_INFINITY,
       promptUntilMs: Number.NEGATIVE_INFINITY,
       cutting: undefined,
       // Both times are backdated, so that a new tenant has already waited one interval and does not
@@ -386,6 +405,11 @@ export class LiveIndex {
     this.#deps.meter.gauge("lokits_live_segments", segments.length);
     this.#deps.meter.gauge("lokits_live_segment_lines", rows);
   }
+}
+
+function noteLostRuns(tenant: TenantState): void {
+  tenant.hasBacklog = true;
+  tenant.nextVisitMs = Number.NEGATIVE_INFINITY;
 }
 
 function hasUnindexedLines({ builder, coverage }: MemChunk): boolean {

@@ -156,7 +156,7 @@ test("peekTail() gives the rows that the blocks have from a millisecond on, or n
     const manyPairs = Array.from({ length: 70 }, (_, pair) => [`name${pair}`, "a"] as const);
     for (let step = 0; step < 200; step++) {
       const offset = 400_000 * (random.chance(lateChance) ? random.int(0, step + 1) : step);
-      const [time, line, metadata] = createRow(random, offset);
+      const [time, line, metadata = []] = createRow(random, offset);
       const text = random.chance(0.01) ? "x".repeat(20_000) : line;
       chunk.append(rowsToBlock([[time, text, random.chance(0.02) ? manyPairs : metadata]]), 0);
       if (random.chance(0.01)) await spill(chunk);

@@ -145,6 +145,10 @@ export class UnflushedChunk {
   bounds(): { minTime: bigint; maxTime: bigint } {
     const buffered = this.#buffer?.rows ? this.#buffer.bounds() : undefined;
     if (buffered !== undefined && this.#nextCheckBytes === 0) return buffered;
+    const parts = this.#parts;
+    // Most chunks of a large ingester are in this state, and every sweep and query asks for them.
+    if (parts !== undefined && buffered === undefined && this.#frozen === undefined)
+      return { minTime: parts.minTime, maxTime: parts.maxTime };
     const others = this.#frozen === undefined ? [] : [this.#frozen.bounds()];
     if (buffered !== undefined) others.push(buffered);
     return computeTimeBounds(others, this.#parts);
