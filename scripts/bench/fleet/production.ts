@@ -74,7 +74,8 @@ export async function measureProduction(
   const scale = (seconds: number) => `${Math.round((1000 * seconds) / plan.speed)}ms`;
   const settings = {
     ingester: {
-      chunk_idle_period: scale(3600),
+      // A quiet stream must not turn idle in the phases at the real pace, unless the load needs that.
+      chunk_idle_period: plan.minutes > 60 ? scale(3600) : "1h",
       flush_check_period: scale(30),
       wal: { checkpoint_duration: scale(300) },
     },
