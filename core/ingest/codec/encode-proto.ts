@@ -5,6 +5,7 @@
  * A message starts with its size, so each stream is measured first. Its bytes are then written once.
  */
 
+import { getViews } from "../../lib/bytes/block-views.ts";
 import { utf8Size } from "../../lib/bytes/text.ts";
 import { uvarintSize } from "../../lib/bytes/varint.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
@@ -13,7 +14,6 @@ import type { MetadataColumn } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { PushStream } from "../../model/push.ts";
 import { countLineBytes, type RowRange, rangeOf } from "../../model/row-range.ts";
-import { getViews } from "../../storage/chunk/head.ts";
 import { TAG } from "./decode-proto.ts";
 
 /**

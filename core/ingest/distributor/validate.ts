@@ -3,6 +3,7 @@
  * the rest.
  */
 
+import { getViews } from "../../lib/bytes/block-views.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { StepCounter, type Steps } from "../../lib/concurrency/steps.ts";
@@ -17,7 +18,6 @@ import type { Tenant } from "../../model/tenant.ts";
 import { NS_PER_MS, nsToMs } from "../../model/time.ts";
 import type { Meter } from "../../ports/meter.ts";
 import { sameLine } from "../../storage/chunk/deduplicate.ts";
-import { getViews } from "../../storage/chunk/head.ts";
 import { metadataBytes } from "../../storage/chunk/metadata-bytes.ts";
 import { compactSymbols, pickRows } from "../../storage/chunk/sort.ts";
 import { SERVICE_NAME } from "../codec/service-name.ts";

@@ -7,6 +7,7 @@
  * chunk would put that chunk into the index of every day in between.
  */
 
+import { getViews } from "../../lib/bytes/block-views.ts";
 import { joinHalves, toLanes, toMsCeil } from "../../lib/bytes/timestamp-lanes.ts";
 import { TokenBucket } from "../../lib/concurrency/token-bucket.ts";
 import type { Block } from "../../model/block.ts";
@@ -19,7 +20,6 @@ import {
   sameTimeAndLine,
   type TimedLines,
 } from "../../storage/chunk/deduplicate.ts";
-import { getViews } from "../../storage/chunk/head.ts";
 import { hashRows } from "../../storage/segment/digests.ts";
 import { passCut } from "./chunk-cuts.ts";
 import { ChunkDigests } from "./chunk-digests.ts";

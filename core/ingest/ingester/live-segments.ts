@@ -8,6 +8,7 @@
  * Whatever those invalidate in the meantime is left out of the finished segment's runs.
  */
 
+import { getViews } from "../../lib/bytes/block-views.ts";
 import { BufferLease } from "../../lib/bytes/buffer-pool.ts";
 import { release } from "../../lib/bytes/release.ts";
 import { toMsCeil } from "../../lib/bytes/timestamp-lanes.ts";
@@ -19,7 +20,6 @@ import { FAST_PATHS } from "../../model/fast-paths.ts";
 import { groupBy } from "../../model/maps.ts";
 import { nsToMsCeil } from "../../model/time.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
-import { getViews } from "../../storage/chunk/head.ts";
 import { computeTimeBounds, groupOverlappingBlocks } from "../../storage/chunk/merge.ts";
 import type { UnflushedChunk } from "../../storage/chunk/unflushed-chunk.ts";
 import { MemoryGroup, type MemoryGroupData } from "../../storage/segment/memory-group.ts";

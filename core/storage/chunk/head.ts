@@ -3,10 +3,11 @@
  * in any order, and duplicates are dropped.
  */
 
+import { getViews } from "../../lib/bytes/block-views.ts";
 import { returnBuffer, takeBuffer } from "../../lib/bytes/buffer-pool.ts";
 import { copyBytes, growArray, toDataView } from "../../lib/bytes/copy.ts";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
-import { compareTimes, toLanes, toMsCeil } from "../../lib/bytes/timestamp-lanes.ts";
+import { compareTimes, toMsCeil } from "../../lib/bytes/timestamp-lanes.ts";
 import { uvarintSize, writeUvarint, writeVarint64 } from "../../lib/bytes/varint.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import type { ReadLease } from "../../model/read-lease.ts";
@@ -315,25 +316,6 @@ export class HeadBlock {
     this.#starts = all.subarray(2 * rows, 3 * rows);
     this.#ends = all.subarray(3 * rows);
   }
-}
-
-/**
- * Typed views of the block from which the last row was appended. They are cached because rows
- * arrive in batches, and creating a view takes longer than appending a row.
- */
-let cachedViews = {
-  times: NO_TIMES,
-  bytes: NO_BYTES,
-  lanes: NO_NUMBERS,
-  text: toDataView(NO_BYTES),
-};
-
-export function getViews({ times, text }: Block): { lanes: Uint32Array; text: DataView } {
-  if (times !== cachedViews.times || text !== cachedViews.bytes) {
-    const view = text === cachedViews.bytes ? cachedViews.text : toDataView(text);
-    cachedViews = { times, bytes: text, lanes: toLanes(times), text: view };
-  }
-  return cachedViews;
 }
 
 // HeadText holds the encoded bytes of an open block and tracks the ownership of their buffer.

@@ -6,11 +6,12 @@
  * A head and its successors share an append-only buffer, so only the newest may be appended to.
  */
 
+import { getViews } from "../../lib/bytes/block-views.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block } from "../../model/block.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import { EMPTY_TAIL, splitRows } from "./decode-rows.ts";
-import { getViews, HeadBlock, writePairs } from "./head.ts";
+import { HeadBlock, writePairs } from "./head.ts";
 import { PAIR_SIZE, type WrittenFormat } from "./layout.ts";
 import { decodeTail, MAX_TAIL_BYTES } from "./short-tail.ts";
 import { SymbolTable } from "./symbols.ts";

@@ -1,8 +1,8 @@
 /** The input of a `MemoryGroup` as plain data, so that another thread can build it. */
+import { getViews } from "../../lib/bytes/block-views.ts";
 import { release } from "../../lib/bytes/release.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
-import { getViews } from "../chunk/head.ts";
 import { IntList } from "./int-list.ts";
 import type { Pause } from "./line-parser.ts";
 import type { MemoryGroupData } from "./memory-group.ts";

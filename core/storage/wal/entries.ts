@@ -7,6 +7,7 @@
  * In memory, row i has the metadata pairs from `pairStarts[i]` up to `pairStarts[i + 1]`, each being two
  * indexes into `symbols`.
  */
+import { getViews } from "../../lib/bytes/block-views.ts";
 import { growArray } from "../../lib/bytes/copy.ts";
 import type { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { sharedTextCache } from "../../lib/bytes/text-cache.ts";
@@ -14,7 +15,6 @@ import type { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { RowRange } from "../../model/row-range.ts";
-import { getViews } from "../chunk/head.ts";
 
 /** Writes the streams of one record. */
 export class RowWriter {
