@@ -61,8 +61,9 @@ const MAX_WAITING_BYTES = 256 << 20;
 const LAST_LINE_MS = 60_000;
 const PUSH_WAIT_MS = 3000;
 const RECLAIM_PERIOD_MS = 30_000;
-/** Periodic measurements are this far apart for each stream, which keeps them below 1% of a core. */
+/** Routine measurements are this far apart for each stream beyond the first few thousand. */
 const MEASURE_INTERVAL_MS_PER_STREAM = 0.3;
+const FEW_STREAMS = 5000;
 const STREAMS_PER_STEP = 256;
 
 export interface ChunkMemoryDeps {
@@ -104,6 +105,7 @@ export class ChunkMemory {
   #mustRewriteFiles = false;
   #unmeasuredBytes = 0;
   #nextCheckMs = 0;
+  #measuredMs = Number.NEGATIVE_INFINITY;
   #relieving: Promise<void> | undefined;
 
   constructor(deps: ChunkMemoryDeps) {
@@ -175,6 +177,17 @@ export class ChunkMemory {
     );
   }
 
+  /** Measures, unless there are very many streams and it has done so recently. */
+  refresh(): void {
+    if (this.#deps.clock.ticksMs() >= this.#measuredMs + this.#measureIntervalMs) this.measure();
+  }
+
+  get #measureIntervalMs(): number {
+    let streams = 0;
+    for (const { streamCount } of this.#deps.instances) streams += streamCount;
+    return MEASURE_INTERVAL_MS_PER_STREAM * Math.max(0, streams - FEW_STREAMS);
+  }
+
   /** Measures all streams, and replaces the estimate in the budget with the result. */
   measure(): ChunkUsage {
     const usage = {
@@ -199,6 +212,7 @@ export class ChunkMemory {
       }
     }
     this.#unmeasuredBytes = 0;
+    this.#measuredMs = nowMs;
     this.spilledBytes = usage.spilledBytes;
     this.openDiskBytes = usage.openDiskBytes;
     this.#reservation.resize(usage.overheadBytes + usage.dataBytes);
@@ -236,9 +250,7 @@ export class ChunkMemory {
   async #relieve(ceilingBytes: number): Promise<void> {
     const { clock, startFlush } = this.#deps;
     const pacer = new Pacer(clock, undefined, "flush");
-    this.#nextCheckMs = clock.ticksMs();
-    for (const { streamCount } of this.#deps.instances)
-      this.#nextCheckMs += MEASURE_INTERVAL_MS_PER_STREAM * streamCount;
+    this.#nextCheckMs = clock.ticksMs() + this.#measureIntervalMs;
     let usage = this.measure();
     const spill = async (matches: ChunkFilter, bytes: number) => {
       if (bytes <= 0) return;

@@ -150,7 +150,7 @@ export class Ingester implements Pusher {
       sink,
       onIndexed,
       onReleased: (bytes) => this.memory.release(bytes),
-      onSwept: () => this.memory.measure(),
+      onSwept: () => this.memory.refresh(),
     });
   }
 
