@@ -10,7 +10,7 @@ const PERIOD_MS = 10_000;
  * Sets up a reloader for two in-memory files, "cert" and "key", which load only if their contents
  * are equal. `poll()` advances the clock by one period and checks the files.
  */
-async function setup() {
+async function setup(onLoaded?: (content: string) => void) {
   const files = new Map([
     ["cert", "1"],
     ["key", "1"],
@@ -28,6 +28,7 @@ async function setup() {
       const key = await read("key");
       if (cert !== key) throw new Error("the key does not match");
       activeContent = cert;
+      onLoaded?.(cert);
     },
     {
       clock,
@@ -151,4 +152,22 @@ test("reloadEvery() polls once per period until aborted, and never with a period
   assert.equal(clock.sleepers, 0);
   // With a period of 0, this returns at once although the signal never aborts.
   await reloadEvery([], { periodMs: 0, clock, signal: new AbortController().signal });
+});
+
+test("the gauge reports a reload before any request can see the new files", async () => {
+  let gaugeAfterLoad: Promise<number | undefined> | undefined;
+  const { files, gauges, poll } = await setup((content) => {
+    if (content === "2") gaugeAfterLoad = readBeforeNextTurn();
+  });
+  // Requests are handled only in later turns of the event loop, which microtasks do not reach.
+  const readBeforeNextTurn = async () => {
+    for (let microtasks = 0; microtasks < 100; microtasks++) await Promise.resolve();
+    return gauges.get(SUCCESS_GAUGE);
+  };
+  files.set("cert", "2");
+  await poll();
+  assert.equal(gauges.get(SUCCESS_GAUGE), 0);
+  files.set("key", "2");
+  await poll();
+  assert.equal(await gaugeAfterLoad, 1);
 });

@@ -55,8 +55,10 @@ export class FileReloader {
 
   /** Does the initial load, and throws if it fails. */
   async open(): Promise<void> {
-    await this.#loadAndRecordDigests(new Map());
-    if (this.#lastDigests.size > 0) this.#recordResult(true);
+    const contents: FileContents = new Map();
+    await this.#loadFrom(contents);
+    if (contents.size > 0) this.#recordResult(true);
+    this.#lastDigests = await hashContents(contents);
   }
 
   /** Reloads if any file has changed since the last attempt. Never throws. */
@@ -67,7 +69,7 @@ export class FileReloader {
     const { logger } = this.#deps;
     const fields = { files: this.#name };
     try {
-      await this.#loadAndRecordDigests(contents);
+      await this.#loadFrom(contents);
       this.#recordResult(true);
       logger.log("info", "files reloaded", fields);
     } catch (error) {
@@ -77,6 +79,9 @@ export class FileReloader {
         err: error,
       });
     }
+    // Hashing yields to requests, so it comes after the result is recorded. The digests include the
+    // files that a failed load did not read, which would otherwise look changed at every poll.
+    this.#lastDigests = await hashContents(contents);
   }
 
   /** Reads every file that has been requested so far. */
@@ -87,24 +92,17 @@ export class FileReloader {
     return new Map(paths.map((path, index) => [path, texts[index]]));
   }
 
-  /**
-   * Records the digests of all known files even if the load fails before it reads them all.
-   * Otherwise the unread files would look changed at every poll.
-   */
-  async #loadAndRecordDigests(contents: FileContents): Promise<void> {
-    try {
-      await this.#load(async (path) => {
-        const alreadyRead = contents.get(path);
-        if (alreadyRead !== undefined) return alreadyRead;
-        // Register the path before reading, so that it is polled later even if the read fails.
-        contents.set(path, undefined);
-        const text = await this.#deps.read(path);
-        contents.set(path, text);
-        return text;
-      });
-    } finally {
-      this.#lastDigests = await hashContents(contents);
-    }
+  /** Applies the files, and adds those that had not been read yet to `contents`. */
+  #loadFrom(contents: FileContents): Promise<void> {
+    return this.#load(async (path) => {
+      const alreadyRead = contents.get(path);
+      if (alreadyRead !== undefined) return alreadyRead;
+      // Register the path before reading, so that it is polled later even if the read fails.
+      contents.set(path, undefined);
+      const text = await this.#deps.read(path);
+      contents.set(path, text);
+      return text;
+    });
   }
 
   #recordResult(succeeded: boolean): void {
