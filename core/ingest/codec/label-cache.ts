@@ -9,7 +9,7 @@ import { EVICTED_FRACTION } from "../../model/maps.ts";
 import type { LabelMemo } from "../../model/push.ts";
 import { withServiceName } from "./service-name.ts";
 
-/** The capacity: about 60,000 Kubernetes label sets. */
+/** The capacity: about 75,000 Kubernetes label sets. */
 const MAX_BYTES = 56 << 20;
 /** The memory of an entry's objects, besides its text. */
 const ENTRY_OVERHEAD_BYTES = 450;
@@ -17,23 +17,21 @@ const ENTRY_OVERHEAD_BYTES = 450;
 /** A longer text is not cached, since it would evict thousands of others. */
 const MAX_CACHED_TEXT_LENGTH = 64 * 1024;
 
-interface ResolvedLabels {
+/** A label set with its service name. It is one object, since a push looks up dozens. */
+export interface ResolvedLabels extends ParsedLabels, LabelMemo {
+  /** The label names in which the service name was searched. */
   readonly names: readonly string[];
-  readonly parsed: ParsedLabels;
-  readonly memo: LabelMemo;
-}
-
-interface Entry {
-  readonly parsed: ParsedLabels;
-  /** The result of the last discovery of a service name, and the label names that it tried. */
-  discovery: ResolvedLabels | undefined;
+  /** The labels as they were sent, if they differ. */
+  readonly sent: ParsedLabels | undefined;
   /** Whether the entry was used since the last call of `evictUnused`. */
   wasUsed: boolean;
 }
 
+const NO_NAMES: readonly string[] = [];
+
 export class LabelCache {
   /** The entries by source text. The oldest is evicted first. */
-  readonly #entries = new Map<string, Entry>();
+  readonly #entries = new Map<string, ResolvedLabels>();
   #maxBytes: number;
   #bytes = 0;
   #memory: MemoryReservation | undefined;
@@ -59,39 +57,38 @@ export class LabelCache {
 
   /** Returns the parsed labels. Throws BadRequest if the text is not a valid label set. */
   get(text: string): ParsedLabels {
-    return this.#getEntry(text).parsed;
-  }
-
-  #getEntry(text: string): Entry {
-    const cached = this.#entries.get(text);
-    if (cached !== undefined) {
-      cached.wasUsed = true;
-      return cached;
-    }
-    const labels = internLabels(parseLabels(text));
-    const canonical = printLabels(labels);
-    // Most clients send the canonical form. Reuse their string then, to avoid storing two equal
-    // copies.
-    const parsed = { labels, text: canonical === text ? text : canonical };
-    const entry = { parsed, discovery: undefined, wasUsed: true };
-    if (text.length <= MAX_CACHED_TEXT_LENGTH) this.#insert(text, entry);
-    return entry;
+    const entry = this.#entries.get(text) ?? this.resolve(text, NO_NAMES);
+    entry.wasUsed = true;
+    return entry.sent ?? entry;
   }
 
   /** Like `get`, followed by `withServiceName`. The memo lasts as long as the result is cached. */
   resolve(text: string, names: readonly string[]): ResolvedLabels {
-    const entry = this.#getEntry(text);
-    if (entry.discovery?.names !== names) {
-      const parsed = withServiceName(entry.parsed, names);
-      const memo = { validUnder: undefined, level: undefined, levelFields: undefined };
-      entry.discovery = { names, parsed, memo };
+    const cached = this.#entries.get(text);
+    if (cached?.names === names) {
+      cached.wasUsed = true;
+      return cached;
     }
-    return entry.discovery;
+    const sent = cached?.sent ?? cached ?? parse(text);
+    const named = withServiceName(sent, names);
+    const entry = {
+      labels: named.labels,
+      text: named.text,
+      names,
+      sent: named === sent ? undefined : sent,
+      wasUsed: true,
+      validUnder: undefined,
+      level: undefined,
+      levelFields: undefined,
+    };
+    if (cached !== undefined) this.#bytes -= estimateEntryBytes(text, cached);
+    if (text.length <= MAX_CACHED_TEXT_LENGTH) this.#insert(text, entry);
+    return entry;
   }
 
-  #insert(text: string, entry: Entry): void {
+  #insert(text: string, entry: ResolvedLabels): void {
     this.#entries.set(text, entry);
-    this.#bytes += estimateEntryBytes(text);
+    this.#bytes += estimateEntryBytes(text, entry);
     if (this.#bytes > this.#maxBytes) {
       for (const oldest of this.#entries.keys()) {
         if (this.#bytes <= (1 - EVICTED_FRACTION) * this.#maxBytes) break;
@@ -102,14 +99,23 @@ export class LabelCache {
   }
 
   #evict(text: string): void {
+    this.#bytes -= estimateEntryBytes(text, this.#entries.get(text)!);
     this.#entries.delete(text);
-    this.#bytes -= estimateEntryBytes(text);
   }
 }
 
-/** The text is held as it was sent, in parsed form, and with a service name. */
-function estimateEntryBytes(text: string): number {
-  return ENTRY_OVERHEAD_BYTES + 3 * text.length;
+function parse(text: string): ParsedLabels {
+  const labels = internLabels(parseLabels(text));
+  const canonical = printLabels(labels);
+  // Most clients send the canonical form. Reuse their string then, to avoid storing two equal copies.
+  return { labels, text: canonical === text ? text : canonical };
+}
+
+/** Parsed values are slices of the text that was sent. Each other form of that text is a copy. */
+function estimateEntryBytes(text: string, { sent, text: finalText }: ResolvedLabels): number {
+  const isCanonical = (sent?.text ?? finalText) === text;
+  const copies = 1 + Number(!isCanonical) + Number(sent !== undefined);
+  return ENTRY_OVERHEAD_BYTES + copies * text.length;
 }
 
 /** Parsing depends only on the text, so all roles of a process share one cache. */

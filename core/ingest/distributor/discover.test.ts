@@ -42,7 +42,8 @@ test("the label cache gives each tenant the service name that its own settings d
     const text = `{${name}="b${random.int(0, 4)}",app="a"}`;
     const names = random.pick(settings);
     const expected = withServiceName(new LabelCache().get(text), names);
-    assert.deepEqual(cache.resolve(text, names).parsed, expected);
+    const resolved = cache.resolve(text, names);
+    assert.deepEqual([resolved.labels, resolved.text], [expected.labels, expected.text]);
   }
 });
 

@@ -229,8 +229,8 @@ export class Distributor {
     const streams: PushStream[] = [];
     const counter = new StepCounter();
     for (const raw of yield* steps) {
-      const { parsed, memo } = sharedLabelCache.resolve(raw.labelText, limits.discoverServiceName);
-      streams.push(new BatchStream(raw, parsed.labels, parsed.text, memo));
+      const resolved = sharedLabelCache.resolve(raw.labelText, limits.discoverServiceName);
+      streams.push(new BatchStream(raw, resolved.labels, resolved.text, resolved));
       if (counter.endsStep(raw.labelText.length / LABEL_CHARS_PER_ROW)) yield;
     }
     return streams;
