@@ -45,7 +45,7 @@ const indexerThread = new ThreadPool<SentGroupTask, MemoryGroupData | undefined>
   program: threadProgram("background-thread"),
   role: "background",
   maxThreads: 1,
-  getTransferList: ({ batches }) => batches.map(({ text }) => text.buffer as ArrayBuffer),
+  getTransferList: ({ batches }) => batches.map(({ bytes }) => bytes.buffer as ArrayBuffer),
 });
 let lastBuildId = 0;
 

@@ -41,8 +41,8 @@ export const FAST_PATHS = {
   streamPasses: new FastPath({ memoryFraction: 1 / 4, minStreams: 4096 }),
   /** Recent lines are indexed on another thread, once this many were due at a time. */
   indexThread: new FastPath({ startRows: 16_384 }),
-  /** The few new lines of a chunk are copied for that index without building a block. */
-  shortTails: new FastPath({}),
+  /** That index takes new lines from a buffer that all streams share, and does not read chunks. */
+  recentRows: new FastPath({}),
   /** Only the blocks that have selected rows are fetched from a large chunk. */
   blockReads: new FastPath({ minSavedBytes: 64 << 10 }),
   /**

@@ -8,7 +8,7 @@
  */
 
 import { getViews } from "../../lib/bytes/block-views.ts";
-import { joinHalves, toLanes, toMsCeil } from "../../lib/bytes/timestamp-lanes.ts";
+import { joinHalves, toMsCeil } from "../../lib/bytes/timestamp-lanes.ts";
 import { TokenBucket } from "../../lib/concurrency/token-bucket.ts";
 import type { Block } from "../../model/block.ts";
 import { countLineBytes, type RowRange, type StreamRows } from "../../model/row-range.ts";
@@ -60,6 +60,8 @@ export interface PushRateDecision {
 export interface AppendResult {
   /** The accepted rows, counted from the start of the range, or undefined if all were accepted. */
   readonly rows: Uint32Array | undefined;
+  /** The chunk that took all rows, if the first of them is newer than all that it had. */
+  readonly extended: MemChunk | undefined;
   /** The number of accepted rows. */
   readonly count: number;
   /** Rows that the chunk or stream already had. */
@@ -118,16 +120,16 @@ export function appendRows(stream: Stream, range: RowRange, context: AppendConte
   // BigInt per row, which would cost more than the append.
   const { lanes } = getViews(rows);
   const lines = { lanes, text: rows.text, starts, ends };
-  SCRATCH_TIME[0] = stream.highestTime ?? 0n;
-  let newestLow = SCRATCH_TIME_HALVES[0]!;
-  let newestHigh = SCRATCH_TIME_HALVES[1]! | 0;
+  let { highestLow: newestLow, highestHigh: newestHigh } = stream;
   const { window, pushRate } = context;
   const hashes = context.settings.isReplicated ? hashRows(rows, first, end) : undefined;
-  let hasNewest = stream.highestTime !== undefined;
+  let hasNewest = Number.isFinite(newestHigh);
+  if (!hasNewest) newestHigh = 0;
   let hasAppendedNewest = false;
   /** The last accepted row. While it is -1, the stream's last entry is used. */
   let lastAcceptedRow = -1;
-  let openChunk = ifOpen(stream.chunks.findLast(({ lateDay }) => lateDay === undefined));
+  let extended: MemChunk | undefined;
+  let openChunk = ifOpen(findCurrentChunk(stream));
   for (let row = first; row < end; row++) {
     const low = lanes[2 * row]!;
     const high = lanes[2 * row + 1]! | 0;
@@ -193,8 +195,11 @@ export function appendRows(stream: Stream, range: RowRange, context: AppendConte
     else {
       if (hashes !== undefined) chunk.digests?.add(lanes, hashes, row, first);
       // A row that is newer than another row of this push cannot fall into the indexed time range.
-      if (!isNewest || !hasAppendedNewest) chunk.coverage?.noteAppended(times[row]!, context.nowMs);
+      if (!isNewest || !hasAppendedNewest)
+        chunk.coverage?.noteAppended(toMsCeil(low, high), context.nowMs);
     }
+    if (row === first) extended = isNewest ? chunk : undefined;
+    else if (chunk !== extended) extended = undefined;
     chunk.lastUpdatedMs = context.nowMs;
     // `row` is ahead of `count` once an earlier row has been skipped.
     if (row - first > count) accepted ??= identityIndexes(count, end - first);
@@ -214,17 +219,15 @@ export function appendRows(stream: Stream, range: RowRange, context: AppendConte
     stream.summary = undefined;
     stream.entryCount += count;
     stream.rememberLastEntry(rows, lastAcceptedRow);
-    const isHighest =
-      lanes[2 * lastAcceptedRow] === newestLow &&
-      (lanes[2 * lastAcceptedRow + 1]! | 0) === newestHigh;
-    // The last entry is usually also the newest, so reuse its BigInt instead of allocating another.
-    stream.highestTime = isHighest ? stream.lastTime : joinHalves(newestLow, newestHigh);
+    stream.highestLow = newestLow;
+    stream.highestHigh = newestHigh;
   }
   return {
     rows:
       count === end - first
         ? undefined
         : (accepted ?? identityIndexes(count, count)).subarray(0, count),
+    extended: count === end - first && duplicates === 0 ? extended : undefined,
     count,
     duplicates,
     rejected,
@@ -259,10 +262,6 @@ function identityIndexes(count: number, size: number): Uint32Array {
   for (let row = 0; row < count; row++) rows[row] = row;
   return rows;
 }
-
-/** Splitting a timestamp in memory avoids the allocations of BigInt arithmetic. */
-const SCRATCH_TIME = new BigInt64Array(1);
-const SCRATCH_TIME_HALVES = toLanes(SCRATCH_TIME);
 
 /** Whether two rows of a block have the same timestamp, line and metadata. */
 export function isDuplicateRow(
@@ -299,6 +298,13 @@ function takeRateTokens(stream: Stream, size: number, { rate, nowMs }: RateConte
   return stream.rateLimitBucket.take(size, rate!, nowMs);
 }
 
+/** Returns the newest chunk that is not for late lines. */
+export function findCurrentChunk({ chunks }: Stream): MemChunk | undefined {
+  let index = chunks.length - 1;
+  while (index >= 0 && chunks[index]!.lateDay !== undefined) index--;
+  return index < 0 ? undefined : chunks[index];
+}
+
 function ifOpen(chunk: MemChunk | undefined): MemChunk | undefined {
   return chunk?.closed ? undefined : chunk;
 }
@@ -314,6 +320,8 @@ function addChunk(
     builder: newChunk(time),
     lastUpdatedMs: nowMs,
     bufferedSinceMs: undefined,
+    coverage: undefined,
+    lastSlice: undefined,
     closed: false,
     flushedMs: undefined,
     indexed: false,

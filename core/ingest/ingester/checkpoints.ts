@@ -120,7 +120,7 @@ async function seriesRecord(
   stream: Stream,
   clock: Clock,
 ): Promise<CheckpointSeries> {
-  const { fingerprint, labels, lastTime, lastLine, entryCount, highestTime } = stream;
+  const { fingerprint, labels, lastEntry, entryCount, highestTime } = stream;
   const unindexed = stream.chunks.filter(({ indexed, builder }) => !indexed && builder.rows > 0);
   const chunks = await Promise.all(unindexed.map((chunk) => chunkRecords(chunk, clock)));
   return {
@@ -129,8 +129,8 @@ async function seriesRecord(
     fingerprint,
     labels,
     chunks: chunks.flat(),
-    lastLine,
-    to: lastTime ?? 0n,
+    lastLine: lastEntry?.line ?? new Uint8Array(0),
+    to: lastEntry?.time ?? 0n,
     entryCount: BigInt(entryCount),
     highestTime: highestTime ?? 0n,
   };

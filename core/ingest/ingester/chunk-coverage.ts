@@ -14,11 +14,16 @@
 
 import { CompactTimeRange } from "../../lib/bytes/compact-time-range.ts";
 import { lowerBound } from "../../lib/bytes/lower-bound.ts";
+import { labelValue } from "../../lib/labels/labels.ts";
 import type { StreamId } from "../../model/block.ts";
+import type { Labels } from "../../model/labels.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { msToNs, nsToMsCeil } from "../../model/time.ts";
 import type { IndexedRows } from "../../ports/chunk-index.ts";
+import { hashString } from "../../storage/segment/hash.ts";
 import type { MemoryGroup } from "../../storage/segment/memory-group.ts";
+import { TextBuffer } from "../../storage/segment/text-buffer.ts";
+import { SERVICE_NAME } from "../codec/service-name.ts";
 import type { LocalFile } from "./spill-files.ts";
 
 /** An estimate of the memory that a run takes, with the references to it. */
@@ -28,12 +33,8 @@ const MIN_BACKOFF_MS = 500;
 const MAX_BACKOFF_MS = 10 * 60_000;
 export const WEEK_MS = 7 * DAY_MS;
 
-interface NamedStream extends StreamId {
-  readonly labelText: string;
-}
-
 /** What a released chunk refers to, so that its segments do not keep an ended stream in memory. */
-const NO_STREAM: NamedStream = { labels: [], labelText: "", fingerprint: 0n };
+const NO_STREAM: StreamId = { labels: [], fingerprint: 0n };
 
 /** The place of a run in its segment. */
 export type RunBounds = Omit<IndexedRows, "group">;
@@ -144,14 +145,19 @@ export class LiveSegment {
   }
 }
 
+let nextId = 0;
+
 /** The indexed runs of one chunk, and where its unindexed tail starts. */
 export class ChunkCoverage {
   /** The highest `version` of any chunk. */
   static latestVersion = 0;
 
-  stream: NamedStream;
+  stream: StreamId;
   /** The week in which the chunk began. Only chunks of one week share segments. */
   readonly week: number;
+  /** Together they place the chunk in every segment; see `bySimilarity`. */
+  readonly similarityKey: number;
+  readonly id = nextId++;
   /** The array is replaced on every change, because queries keep it as their snapshot. */
   runs: readonly Run[] = [];
   /** No entry of the tail is before this millisecond, which is infinity if there is no tail. */
@@ -171,9 +177,10 @@ export class ChunkCoverage {
   /** Where the tail will start once the entries that were last read are indexed. */
   #nextTailStartMs = Number.NEGATIVE_INFINITY;
 
-  constructor(stream: NamedStream, minTime: bigint) {
+  constructor(stream: StreamId, minTime: bigint) {
     this.week = Math.floor(nsToMsCeil(minTime) / WEEK_MS);
     this.stream = stream;
+    this.similarityKey = computeSimilarityKey(stream.labels);
   }
 
   /** Call it in the same tick in which the tail is taken for indexing. */
@@ -186,8 +193,7 @@ export class ChunkCoverage {
    * Takes a new entry out of the indexed time range. If that keeps happening, indexing pauses for
    * up to as long as the range that was lost, so that lines are not parsed over and over.
    */
-  noteAppended(time: bigint, nowMs: number): void {
-    const timeMs = nsToMsCeil(time);
+  noteAppended(timeMs: number, nowMs: number): void {
     this.#extendTail(timeMs);
     const lostMs = this.#validThroughMs - timeMs;
     if (lostMs < 0) return;
@@ -257,3 +263,21 @@ export class ChunkCoverage {
     this.#nextTailStartMs = Math.min(this.#nextTailStartMs, timeMs);
   }
 }
+
+/**
+ * Places similar streams together, so that a selector touches few segments. Comparing their labels
+ * would cost more than the rest of a cut.
+ */
+export function bySimilarity(a: ChunkCoverage, b: ChunkCoverage): number {
+  return a.similarityKey - b.similarityKey || a.id - b.id;
+}
+
+/** The key has 16 bits of a hash of the service, then 9 bits for each of the first four labels. */
+function computeSimilarityKey(labels: Labels): number {
+  const hashValue = (value = "") => hashString(value, HASH_BUFFER);
+  let key = hashValue(labelValue(labels, SERVICE_NAME)) >>> 16;
+  for (let index = 0; index < 4; index++) key = 512 * key + (hashValue(labels[index]?.[1]) >>> 23);
+  return key;
+}
+
+const HASH_BUFFER = new TextBuffer();

@@ -46,7 +46,7 @@ const SLOW_BYTES_PER_MS = 8;
 const INITIAL_AGE_MS = 1000;
 /** The memory for slow chunks. It grows with the streams, so that their parts are not tiny. */
 const SLOW_BYTES = 32 << 20;
-const SLOW_BYTES_PER_STREAM = 2 << 10;
+const SLOW_BYTES_PER_STREAM = 1 << 10;
 /** A spill of slow chunks frees this fraction of that memory. */
 const SLOW_SPILL_FRACTION = 1 / 4;
 /** Without a disk, compressing a smaller buffer would save too little. */
@@ -206,8 +206,8 @@ export class ChunkMemory {
       usage.maxSlowBytes += SLOW_BYTES_PER_STREAM * instance.streamCount;
       for (const stream of instance.streams()) {
         forgetOldLine(stream, nowMs);
-        const { labelText, lastLine, chunks } = stream;
-        usage.overheadBytes += STREAM_OVERHEAD_BYTES + labelText.length + lastLine.length;
+        const { labelText, lastEntryBytes, chunks } = stream;
+        usage.overheadBytes += STREAM_OVERHEAD_BYTES + labelText.length + lastEntryBytes;
         for (const chunk of chunks) addChunkUsage(usage, chunk, nowMs, hasDisk);
       }
     }

@@ -37,7 +37,7 @@ import { countCoveredRows, type Run, startOfMs } from "./chunk-coverage.ts";
 import type { MemChunk } from "./stream.ts";
 
 /** The memory of a span with the scan's records of it, and of the handle of each of its blocks. */
-const SPAN_BYTES = 350;
+const SPAN_BYTES = 450;
 const HANDLE_BYTES = 350;
 /** The memory of a span of selected rows, besides their positions. */
 const SELECTION_BYTES = 600;
@@ -78,14 +78,17 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
     if (builder.rows === 0) return undefined;
     const bounds = builder.bounds();
     if (bounds.maxTime < query.from || bounds.minTime >= query.through) return undefined;
-    const hasHead = builder.smallBuffer === undefined && builder.bufferBytes > 0;
+    const smallBuffer = builder.snapshotSmallBuffer();
+    const hasHead = smallBuffer === undefined && builder.bufferBytes > 0;
     query.memory?.reserve(SPAN_BYTES + HANDLE_BYTES * (builder.bufferedBlocks + Number(hasHead)));
-    return new ChunkSpan(chunk, bounds, query, codecs);
+    const buffered = smallBuffer ?? builder.bufferedHandles(query.lease);
+    return new ChunkSpan(chunk, bounds, buffered, query, codecs);
   }
 
   private constructor(
     { builder, storedAs, coverage }: MemChunk,
     { minTime, maxTime }: Pick<MemorySpan, "minTime" | "maxTime">,
+    buffered: SmallHead | readonly BlockHandle[],
     query: Select,
     codecs: Codecs,
   ) {
@@ -98,7 +101,7 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
     this.lineBytes = builder.rowBytes;
     this.#rows = builder.rows;
     this.#parts = builder.parts;
-    this.#buffered = builder.smallBuffer ?? builder.bufferedHandles(query.lease);
+    this.#buffered = buffered;
     this.#query = query;
     this.#codecs = codecs;
   }

@@ -9,6 +9,7 @@
  */
 
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
+import { findCurrentChunk } from "./append.ts";
 import type { InstanceMap } from "./instance.ts";
 import type { IngesterSettings } from "./settings.ts";
 import type { MemChunk } from "./stream.ts";
@@ -43,14 +44,14 @@ export async function closeChunksEarly(
   let bytes = 0;
   let visited = 0;
   for (const instance of instances) {
-    for (const { chunks, fingerprint } of instance.streams()) {
+    for (const stream of instance.streams()) {
       if (++visited % STREAMS_PER_STEP === 0) await pacer.step();
-      const chunk = chunks.findLast(({ lateDay }) => lateDay === undefined);
+      const chunk = findCurrentChunk(stream);
       if (chunk === undefined || chunk.closed || chunk.builder.rows === 0) continue;
       const { minTime, maxTime } = chunk.builder.bounds();
       const age = Number(maxTime - minTime) / (1e6 * maxChunkAgeMs);
       // An older chunk is due anyway.
-      byAge[Math.floor(AGE_CLASSES * age)]?.push({ chunk, fingerprint });
+      byAge[Math.floor(AGE_CLASSES * age)]?.push({ chunk, fingerprint: stream.fingerprint });
       count++;
       bytes += CHUNK_COST_BYTES + chunk.builder.rowBytes;
     }

@@ -17,6 +17,7 @@ import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { blockOf, type TestEntry } from "../../logql/stages/testing/blocks.ts";
 import { sumRows } from "../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
+import { FAST_PATHS } from "../../model/fast-paths.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { NS_PER_MS, nsToMsCeil } from "../../model/time.ts";
 import type { IndexedRows } from "../../ports/chunk-index.ts";
@@ -238,11 +239,63 @@ test("the index equals the text while pushes, spills, flushes and evictions inte
     }
     assert.ok(coveredRows > 3000, `seed ${seed} covered ${coveredRows} rows`);
     await testbed.flush({ force: true });
+    // The next cut frees the buffered rows of the last push.
+    await testbed.index();
     assert.equal(testbed.memory.usedBytes, 0);
     if (!spillsIndex) await checkFlushed(testbed.flushed);
     await testbed.clock.advance(LONG_WAIT_MS);
     await testbed.spill();
     assert.equal(await testbed.readFiles(), "");
+  }
+});
+
+/** Pushes mostly new entries, with some retries and late ones, and returns what each cut has indexed. */
+async function indexRandomPushes(seed: number): Promise<unknown[]> {
+  const random = new Random(seed);
+  const testbed = new Testbed({
+    chunkBlockSize: random.pick([60, 1 << 18]),
+    chunkTargetSize: 4000,
+  });
+  const newest = new Map<string, number>();
+  const indexed: unknown[] = [];
+  for (let step = 0; step < 120; step++) {
+    const app = random.pick(["a", "b", "c"]);
+    const first =
+      (newest.get(app) ?? 100) + (random.chance(0.8) ? 12 : random.pick([1, 0, -1, -20]));
+    const entries = times(random.int(1, 8), (offset) => ({
+      ...entry(first + offset),
+      metadata: createLabels({ id: `é${first + offset}` }),
+    }));
+    if (random.chance(0.1)) entries.push(random.pick(entries));
+    newest.set(app, Math.max(newest.get(app) ?? 0, first + entries.length));
+    await testbed.push(app, entries);
+    if (random.chance(0.1)) await testbed.spill();
+    if (random.chance(0.7)) continue;
+    await testbed.index();
+    for (const span of await testbed.spans()) await checkSpan(span, new Random(step));
+    for (const run of await testbed.runs()) {
+      const ids = (await run.group.metadata("id", access))!;
+      indexed.push(
+        await readColumns(run),
+        times(run.rows, (row) => cell(ids, run.firstRow + row)),
+      );
+    }
+  }
+  return indexed;
+}
+
+test("rows from the shared buffer are indexed like those that are read from their chunks", async (t) => {
+  const path = FAST_PATHS.recentRows;
+  t.after(() => {
+    path.isEnabled = true;
+  });
+  for (let seed = 0; seed < rounds(2); seed++) {
+    path.isEnabled = true;
+    path.uses = 0;
+    const buffered = await indexRandomPushes(seed);
+    assert.ok(path.uses > 10, `seed ${seed} took ${path.uses} tails from the buffer`);
+    path.isEnabled = false;
+    assert.deepEqual(buffered, await indexRandomPushes(seed));
   }
 });
 
@@ -563,8 +616,9 @@ test("a cut of a large tenant visits the streams with new lines, and all others 
   ingester.liveIndex!.noteQuery(ingester.instance(SINGLE_TENANT));
   const bulk = times(30_000, (row) => ({ time: clock.now() + BigInt(row), line: "b" }));
   await testbed.push("0", bulk);
+  lookups = 0;
   await ingester.liveIndex!.update();
-  assert.deepEqual([lookups, countIndexed()], [1001, 1]);
+  assert.deepEqual([lookups, countIndexed()], [1, 1]);
   await testbed.index();
   assert.equal(countIndexed(), 1000);
 });

@@ -10,14 +10,15 @@
  */
 
 import type { MemoryCache } from "../../lib/cache/cache.ts";
-import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
+import type { MemoryHolder, MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import { MemoryExhausted } from "../../model/errors.ts";
+import { FAST_PATHS } from "../../model/fast-paths.ts";
 import { getOrInsert, groupBy } from "../../model/maps.ts";
-import { countRows } from "../../model/row-range.ts";
+import { countRows, rangeOf } from "../../model/row-range.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import { nsToMs } from "../../model/time.ts";
+import { msToNs, nsToMs } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Select } from "../../ports/log-source.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -27,6 +28,7 @@ import { ChunkCoverage, countCoveredRows, WEEK_MS } from "./chunk-coverage.ts";
 import type { Instance } from "./instance.ts";
 import { LiveSegments, type UncoveredChunk } from "./live-segments.ts";
 import type { AppendedBatch } from "./push.ts";
+import { RecentRows } from "./recent-rows.ts";
 import { SegmentStorage } from "./segment-storage.ts";
 import type { IngesterSettings } from "./settings.ts";
 import type { SpillFiles } from "./spill-files.ts";
@@ -73,6 +75,7 @@ const MEMORY_BACKOFF_MS = 30_000;
  */
 const VISIT_INTERVAL_MS_PER_STREAM = 0.5;
 const STREAMS_PER_STEP = 256;
+const WEEK_NS = msToNs(WEEK_MS);
 const NO_CHUNKS: readonly MemChunk[] = [];
 
 export interface LiveIndexDeps {
@@ -91,6 +94,7 @@ export interface LiveIndexDeps {
 interface TenantState {
   /** A segment spans a limited time, so lines with distant timestamps are kept apart. */
   readonly segmentsByWeek: Map<number, LiveSegments>;
+  readonly recentRows: RecentRows;
   /** The rows that were pushed since the last cut, and since the last update. */
   rowsSinceCut: number;
   rowsSinceUpdate: number;
@@ -114,6 +118,7 @@ export class LiveIndex {
   readonly #deps: LiveIndexDeps;
   readonly #tenants = new Map<Instance, TenantState>();
   readonly #storage: SegmentStorage;
+  readonly #recentRowsMemory: MemoryReservation;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
   #mergesPausedUntilMs = Number.NEGATIVE_INFINITY;
   /** That of the last `update`. It also ends the cuts that queries start. */
@@ -122,6 +127,7 @@ export class LiveIndex {
   constructor(deps: LiveIndexDeps) {
     this.#deps = deps;
     this.#storage = new SegmentStorage(deps);
+    this.#recentRowsMemory = deps.memory.createReservation();
     deps.memory.onReclaim((bytes) => this.#evict(bytes));
   }
 
@@ -187,12 +193,24 @@ export class LiveIndex {
     return tails;
   }
 
-  notePush(instance: Instance, { logged, groups }: AppendedBatch): void {
+  notePush(instance: Instance, { logged, groups, extended }: AppendedBatch): void {
     const rows = groups.reduce((sum, group) => sum + countRows(group), 0);
     const tenant = this.#getTenant(instance);
     for (const stream of logged) tenant.changed.add(stream);
     tenant.rowsSinceCut += rows;
     tenant.rowsSinceUpdate += rows;
+    if (!this.#expectsCut(tenant)) return;
+    for (let index = 0; index < groups.length; index++) {
+      const chunk = extended[index];
+      if (chunk !== undefined && this.#answersFor(instance, logged[index]!))
+        tenant.recentRows.add(chunk, rangeOf(groups[index]!));
+    }
+  }
+
+  /** Whether new rows are likely to be indexed before they have filled their buffer. */
+  #expectsCut(tenant: TenantState): boolean {
+    if (this.#isPaused || !FAST_PATHS.recentRows.isEnabled) return false;
+    return !(tenant.isBulkLoading || tenant.rowsSinceUpdate > BULK_ROWS) || this.#isQueried(tenant);
   }
 
   noteQuery(instance: Instance): void {
@@ -216,6 +234,7 @@ export class LiveIndex {
       const tenant = this.#getTenant(instance);
       tenant.isBulkLoading = tenant.rowsSinceUpdate > BULK_ROWS;
       tenant.rowsSinceUpdate = 0;
+      if (!this.#expectsCut(tenant)) tenant.recentRows.clear();
       // Merging comes first, because it may free the memory that the cut needs.
       await this.#merge(instance, tenant);
       if (this.#isCutDue(instance, tenant)) await this.#cut(instance);
@@ -281,10 +300,19 @@ export class LiveIndex {
     tenant.cutPacer = pacer;
     tenant.rowsSinceCut = 0;
     tenant.lastCutMs = clock.ticksMs();
-    const uncovered = await this.#findChunksToCut(instance, pacer);
+    const { recentRows, segmentsByWeek } = tenant;
+    const dropBufferedRows = recentRows.mark();
     const createSegments = () => new LiveSegments(this.#storage, this.#deps.offloadIndexing);
-    for (const [week, chunks] of groupBy(uncovered, ({ coverage }) => coverage.week))
-      await getOrInsert(tenant.segmentsByWeek, week, createSegments).cut(chunks, pacer);
+    let uncovered: UncoveredChunk[] = [];
+    try {
+      uncovered = await this.#findChunksToCut(instance, pacer);
+      for (const [week, chunks] of groupBy(uncovered, ({ coverage }) => coverage.week))
+        await getOrInsert(segmentsByWeek, week, createSegments).cut(chunks, pacer, recentRows);
+    } finally {
+      dropBufferedRows();
+      for (const { coverage } of uncovered)
+        if (coverage.hasTail && !coverage.isStopped) tenant.changed.add(coverage.stream as Stream);
+    }
   }
 
   #logFailure({ tenant }: Instance, err: unknown): void {
@@ -327,17 +355,26 @@ export class LiveIndex {
       tenant.hasBacklog ||= !isAnswered;
       for (const chunk of isAnswered ? stream.chunks : NO_CHUNKS) {
         if (!hasUnindexedLines(chunk)) continue;
-        // The chunk may be skipped, or its cut may fail, so the next cut must look again.
+        // The chunk may be skipped, or its cut may fail, so another cut must follow.
         tenant.hasBacklog = true;
-        tenant.changed.add(stream);
-        if (this.#isLeftToFlush(chunk, tenant)) continue;
-        chunk.coverage ??= new ChunkCoverage(stream, chunk.builder.bounds().minTime);
-        if (nowMs >= chunk.coverage.pausedUntilMs)
-          chunks.push({ builder: chunk.builder, coverage: chunk.coverage });
+        if (this.#prepareForCut(stream, chunk, tenant, nowMs)) chunks.push(chunk);
+        else tenant.changed.add(stream);
       }
       if (++visited % STREAMS_PER_STEP === 0) await pacer.step();
     }
     return chunks;
+  }
+
+  /** Returns whether the chunk is to be indexed now. */
+  #prepareForCut(
+    stream: Stream,
+    chunk: MemChunk,
+    tenant: TenantState,
+    nowMs: number,
+  ): chunk is MemChunk & UncoveredChunk {
+    if (this.#isLeftToFlush(chunk, tenant)) return false;
+    chunk.coverage ??= new ChunkCoverage(stream, chunk.builder.bounds().minTime);
+    return nowMs >= chunk.coverage.pausedUntilMs;
   }
 
   #answersFor({ tenant }: Instance, stream: Stream): boolean {
@@ -354,7 +391,7 @@ export class LiveIndex {
     const { clock, settings } = this.#deps;
     const { minTime, maxTime } = builder.bounds();
     // The rows of a longer chunk might not fit into one segment with the others of its week.
-    if (nsToMs(maxTime - minTime) > WEEK_MS) return true;
+    if (maxTime - minTime > WEEK_NS) return true;
     if (closed && tenant.isBulkLoading) return true;
     if (this.#isQueried(tenant)) return false;
     return clock.nowMs() - nsToMs(minTime) > 2 * settings.maxChunkAgeMs;
@@ -365,6 +402,8 @@ export class LiveIndex {
     const { memory } = this.#deps;
     this.#storage.noteShortMemory();
     const targetBytes = Math.max(memory.usedBytes - bytes, this.#storage.protectedBytes);
+    if (memory.usedBytes <= targetBytes) return;
+    for (const { recentRows } of this.#tenants.values()) recentRows.clear();
     if (memory.usedBytes <= targetBytes) return;
     for (const tenant of [...this.#tenants.values()].sort(byLastQuery)) {
       noteLostRuns(tenant);
@@ -381,6 +420,7 @@ export class LiveIndex {
   #getTenant(instance: Instance): TenantState {
     return getOrInsert(this.#tenants, instance, () => ({
       segmentsByWeek: new Map(),
+      recentRows: new RecentRows(this.#recentRowsMemory),
       rowsSinceCut: 0,
       rowsSinceUpdate: 0,
       isBulkLoading: false,

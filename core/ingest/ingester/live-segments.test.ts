@@ -6,6 +6,7 @@ import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
+import { nsToMsCeil } from "../../model/time.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { UnflushedChunk } from "../../storage/chunk/unflushed-chunk.ts";
@@ -69,7 +70,7 @@ async function regroup(offload?: OffloadGroupTask) {
         Array.from({ length: 21 }, (_, row) => [start + BigInt(row), `n=${pod % 7} r=${row}`]),
       );
       for (let row = 0; row < rows.rows; row++) builder.append(rows, row);
-      coverage.noteAppended(start, 0);
+      coverage.noteAppended(nsToMsCeil(start), 0);
     }
     await segments.cut(chunks, pacer);
   }

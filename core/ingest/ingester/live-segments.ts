@@ -8,10 +8,8 @@
  * Whatever those invalidate in the meantime is left out of the finished segment's runs.
  */
 
-import { getViews } from "../../lib/bytes/block-views.ts";
 import { BufferLease } from "../../lib/bytes/buffer-pool.ts";
 import { release } from "../../lib/bytes/release.ts";
-import { toMsCeil } from "../../lib/bytes/timestamp-lanes.ts";
 import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import { lineBytes, sumRows } from "../../model/block.ts";
@@ -19,9 +17,9 @@ import { MemoryExhausted } from "../../model/errors.ts";
 import { FAST_PATHS } from "../../model/fast-paths.ts";
 import { groupBy } from "../../model/maps.ts";
 import { nsToMsCeil } from "../../model/time.ts";
+import type { Timestamps } from "../../ports/chunk-index.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import { computeTimeBounds, groupOverlappingBlocks } from "../../storage/chunk/merge.ts";
-import type { UnflushedChunk } from "../../storage/chunk/unflushed-chunk.ts";
 import { MemoryGroup, type MemoryGroupData } from "../../storage/segment/memory-group.ts";
 import {
   MAX_DISTANCE_MS,
@@ -34,7 +32,9 @@ import {
   runGroupTask,
 } from "../../storage/segment/memory-group-task.ts";
 import {
+  bySimilarity,
   type ChunkCoverage,
+  countCoveredRows,
   type Generation,
   LiveSegment,
   lastCoveredMs,
@@ -44,11 +44,12 @@ import {
 } from "./chunk-coverage.ts";
 import { readMerged } from "./chunk-span.ts";
 import { chooseMerge, chooseRegrouping, isLarge, type Merge } from "./merge-policy.ts";
+import type { RecentRows } from "./recent-rows.ts";
 import type { SegmentStorage } from "./segment-storage.ts";
+import type { MemChunk } from "./stream.ts";
 
 /** A chunk with entries that are not indexed yet, and the record of those that are. */
-export interface UncoveredChunk {
-  readonly builder: UnflushedChunk;
+export interface UncoveredChunk extends Pick<MemChunk, "builder" | "lastSlice"> {
   readonly coverage: ChunkCoverage;
 }
 
@@ -95,14 +96,14 @@ export class LiveSegments {
   }
 
   /** Indexes the tails of the chunks. Rejects with MemoryExhausted when the budget is used up. */
-  async cut(chunks: readonly UncoveredChunk[], pacer: Pacer): Promise<void> {
+  async cut(chunks: readonly UncoveredChunk[], pacer: Pacer, recent?: RecentRows): Promise<void> {
     const draft = this.#createDraft({ level: 0 }, pacer);
     try {
-      let pending = chunks.toSorted((a, b) => byLabels(a.coverage, b.coverage));
+      let pending = chunks.toSorted((a, b) => bySimilarity(a.coverage, b.coverage));
       for (let pass = 0; pass < MAX_CUT_PASSES && pending.length > 0; pass++) {
         for (let index = 0; index < pending.length; index++) {
           const chunk = pending[index]!;
-          if (!draft.tryAddShortTail(chunk)) await this.#indexTail(chunk, draft);
+          if (!recent || !draft.tryAddBuffered(chunk, recent)) await this.#indexTail(chunk, draft);
           else if (index % CHUNKS_PER_STEP === 0) await pacer.step();
         }
         await this.#publish(draft);
@@ -176,7 +177,7 @@ export class LiveSegments {
     const selectRuns = ({ runs }: ChunkCoverage) => runs.filter((run) => inputSet.has(run.segment));
     // The runs of each generation are in the order of the chunks, so one of its segments is in use.
     const minSources = new Set(inputs.map((segment) => segment.generation)).size;
-    const chunks = [...new Set(inputs.flatMap(({ chunks }) => chunks))].sort(byLabels);
+    const chunks = [...new Set(inputs.flatMap(({ chunks }) => chunks))].sort(bySimilarity);
     const isBusy = (coverage: ChunkCoverage) =>
       generation.level === 1 && sumRows(selectRuns(coverage)) >= BUSY_CHUNK_ROWS;
     const draft = this.#createDraft(generation, pacer);
@@ -336,22 +337,24 @@ class SegmentDraft {
   }
 
   /** The fast path of `addTail`. Returns false, having changed nothing, unless the whole tail fits. */
-  tryAddShortTail({ builder, coverage }: UncoveredChunk): boolean {
-    if (coverage.isStopped || !coverage.hasTail || this.#isMemoryFull) return false;
-    const block = builder.peekTail(coverage.runs.length === 0 ? -Infinity : coverage.tailStartMs);
-    if (block === undefined || block.rows === 0) return false;
-    const { rows, times } = block;
-    const { lanes } = getViews(block);
-    const toMs = (row: number) => toMsCeil(lanes[2 * row]!, lanes[2 * row + 1]! | 0);
-    const textBytes = lineBytes(block);
-    if (rows > this.#countFreeRows(toMs(0), toMs(rows - 1))) return false;
-    if (this.#builder.lineBytes + textBytes >= MAX_LINE_BYTES) return false;
-    if (!FAST_PATHS.shortTails.take()) return false;
-    const maxTime = times[rows - 1]!;
+  tryAddBuffered(chunk: UncoveredChunk, recent: RecentRows): boolean {
+    const { builder, coverage } = chunk;
+    if (coverage.isStopped || this.#isMemoryFull) return false;
+    const tail = recent.findTail(chunk, countCoveredRows(coverage.runs));
+    if (tail === undefined) return false;
+    const { ranges, rows, lineBytes, minTime } = tail;
+    const { maxTime } = builder.bounds();
+    const firstMs = nsToMsCeil(minTime);
+    // Positions count duplicates and runs do not, so equal counts alone could include a row twice.
+    if (firstMs <= lastCoveredMs(coverage.runs)) return false;
+    if (rows > this.#countFreeRows(firstMs, nsToMsCeil(maxTime))) return false;
+    if (this.#builder.lineBytes + lineBytes >= MAX_LINE_BYTES) return false;
+    if (!FAST_PATHS.recentRows.take()) return false;
     coverage.beginIndexing(maxTime);
-    this.#reserve(rows, textBytes, textBytes);
-    this.#builder.addLines(block, rows);
-    this.#extendRun(coverage, { rows, minTime: times[0]!, maxTime });
+    for (const range of ranges) this.#builder.addPacked(range);
+    // This comes after the copy, because it may make the index free its buffer.
+    this.#reserve(rows, lineBytes, lineBytes);
+    this.#extendRun(coverage, { rows, minTime, maxTime });
     return true;
   }
 
@@ -398,16 +401,17 @@ class SegmentDraft {
     this.#previous = this.#loaded;
     const data = await (this.#offload?.(task) ?? runGroupTask(task, () => this.#pacer.step()));
     const group = new MemoryGroup(data);
-    if (group.rows < task.rows) this.#truncate(group.rows);
+    if (group.rows < task.rows) this.#truncate(group.rows, data.timestamps);
     const built = { group, runs: this.#runs.filter(({ rows }) => rows > 0) };
     this.#startNextSegment();
     return built;
   }
 
   /** Returns the further rows to their tails, and makes the next segments of the cut as small. */
-  #truncate(rows: number): void {
+  #truncate(rows: number, { baseMs, offsets }: Timestamps): void {
     this.#maxRows = rows;
-    const omittedMs = nsToMsCeil(this.#builder.timeOf(rows));
+    // The first omitted row may be of the same millisecond as the last indexed one.
+    const omittedMs = baseMs + offsets[rows - 1]!;
     for (const run of this.#runs) {
       if (run.firstRow + run.rows <= rows) continue;
       const { coverage } = run;
@@ -486,10 +490,4 @@ class SegmentDraft {
     }
     this.#spareBytes -= bytes;
   }
-}
-
-/** Places similar streams together, so that a selector touches few segments. */
-function byLabels(a: ChunkCoverage, b: ChunkCoverage): number {
-  if (a.stream === b.stream) return 0;
-  return a.stream.labelText < b.stream.labelText ? -1 : 1;
 }

@@ -44,7 +44,7 @@ import {
   type RejectedEntry,
 } from "./rejections.ts";
 import type { IngesterSettings } from "./settings.ts";
-import type { Stream } from "./stream.ts";
+import type { MemChunk, Stream } from "./stream.ts";
 import type { StreamRates } from "./stream-rates.ts";
 
 export interface AppenderDeps {
@@ -64,6 +64,8 @@ export interface AppendedBatch {
   /** The streams that accepted rows. `logged[i]` is the stream of `groups[i]`. */
   readonly logged: readonly Stream[];
   readonly groups: readonly EntriesToLog[];
+  /** For each group, `AppendResult.extended`. */
+  readonly extended: readonly (MemChunk | undefined)[];
   /** Compressed bytes of the chunks that this batch filled. */
   readonly filledChunkBytes: number;
 }
@@ -105,6 +107,7 @@ export class PushAppender {
     const newSeries = new Set<Stream>();
     const logged: Stream[] = [];
     const groups: EntriesToLog[] = [];
+    const extended: (MemChunk | undefined)[] = [];
     const nowMs = this.#deps.clock.ticksMs();
     let filledChunkBytes = 0;
     for (const slice of batch) {
@@ -116,11 +119,12 @@ export class PushAppender {
       if (appended.count === 0) continue;
       if (this.#hasWal) stream.unloggedCounter = stream.entryCount;
       logged.push(stream);
+      extended.push(appended.extended);
       const group = new BatchGroup(slice, stream.fingerprint, stream.entryCount);
       if (appended.rows !== undefined) group.selection = appended.rows;
       groups.push(group);
     }
-    return { newSeries, logged, groups, filledChunkBytes };
+    return { newSeries, logged, groups, extended, filledChunkBytes };
   }
 
   /** Returns the push's error, if any. Call it after the last batch. */

@@ -2,6 +2,9 @@
  * An in-memory stream: its chunks, oldest first, and the state needed to validate the next entry.
  */
 
+import { getViews } from "../../lib/bytes/block-views.ts";
+import { joinHalves } from "../../lib/bytes/timestamp-lanes.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { TokenBucket } from "../../lib/concurrency/token-bucket.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
@@ -10,11 +13,12 @@ import type { StreamVolume } from "../../ports/log-source.ts";
 import {
   getRowPairs,
   pairsFromStrings,
-  pairsToStrings,
   sameLine,
   samePairs,
 } from "../../storage/chunk/deduplicate.ts";
+import { packRow, unpackLines, unpackPairs } from "../../storage/chunk/packed-rows.ts";
 import type { UnflushedChunk } from "../../storage/chunk/unflushed-chunk.ts";
+import type { CheckpointSeries } from "../../storage/wal/checkpoint-record.ts";
 import type { ChunkCoverage } from "./chunk-coverage.ts";
 import type { ChunkDigests } from "./chunk-digests.ts";
 import type { Placement } from "./ownership.ts";
@@ -32,7 +36,8 @@ export interface StreamSummary extends StreamVolume {
   readonly throughMs: number;
 }
 
-const NO_LINE: Uint8Array = new Uint8Array(0);
+const NO_BYTES: Uint8Array = new Uint8Array(0);
+const scratch = new ByteWriter();
 
 export class Stream implements StreamId {
   readonly labels: Labels;
@@ -50,16 +55,16 @@ export class Stream implements StreamId {
   summary: StreamSummary | undefined;
   /** The count of accepted entries, used as the WAL's counter. */
   entryCount = 0;
-  /** Highest time of any entry, Unix nanoseconds; undefined before the first. */
-  highestTime: bigint | undefined;
-  /** The last accepted entry, which checkpoints record. */
-  lastTime: bigint | undefined;
-  lastLine = NO_LINE;
+  /** The highest timestamp of any entry, as halves. The high one is -Infinity before the first. */
+  highestLow = 0;
+  highestHigh = Number.NEGATIVE_INFINITY;
   /**
-   * The last entry's metadata as alternating names and values. Undefined after a restart, since
-   * checkpoints omit it.
+   * The last accepted entry as a packed row. The buffer is reused, because garbage of quiet streams
+   * outlives the young generation.
    */
-  #lastPairs: readonly string[] | undefined;
+  #lastEntry = NO_BYTES;
+  /** The low half of its timestamp, which rules out most duplicates. NaN if its metadata is unknown. */
+  #lastLow = Number.NaN;
   /**
    * True until the WAL has confirmed a series record, which declares the stream's labels. Until
    * then, every push writes one.
@@ -91,12 +96,47 @@ export class Stream implements StreamId {
     return true;
   }
 
+  /** Unix nanoseconds, or undefined before the first entry. */
+  get highestTime(): bigint | undefined {
+    return Number.isFinite(this.highestHigh)
+      ? joinHalves(this.highestLow, this.highestHigh)
+      : undefined;
+  }
+
+  /** A copy of the last accepted entry, which checkpoints record. */
+  get lastEntry(): { readonly time: bigint; readonly line: Uint8Array } | undefined {
+    if (this.#lastEntry === NO_BYTES) return undefined;
+    const { times, text, starts, ends } = this.#unpackLastEntry();
+    return { time: times[0]!, line: text.slice(starts[0], ends[0]) };
+  }
+
+  get lastEntryBytes(): number {
+    return this.#lastEntry.length;
+  }
+
   /** Copies a row as the last entry, since the push's buffer is released after the response. */
-  rememberLastEntry({ times, text, starts, ends, metadata }: Block, row: number): void {
-    this.lastTime = times[row]!;
-    this.lastLine = text.slice(starts[row]!, ends[row]!);
-    this.#lastPairs =
-      metadata === undefined ? NO_PAIRS : pairsToStrings(getRowPairs(metadata, row));
+  rememberLastEntry(block: Block, row: number): void {
+    scratch.reset();
+    packRow(scratch, block, row, block.metadata);
+    const { size } = scratch;
+    const capacity = this.#lastEntry.length;
+    if (size > capacity || 4 * size < capacity)
+      this.#lastEntry = new Uint8Array(size + (size >> 3));
+    this.#lastEntry.set(scratch.view());
+    this.#lastLow = scratch.readU32le(0);
+  }
+
+  /** Takes over what a checkpoint has recorded, which omits the metadata of the last entry. */
+  restore({
+    highestTime,
+    to,
+    lastLine,
+  }: Pick<CheckpointSeries, "highestTime" | "to" | "lastLine">) {
+    this.highestLow = Number(BigInt.asUintN(32, highestTime));
+    this.highestHigh = Number(highestTime >> 32n);
+    const bounds = { starts: Uint32Array.of(0), ends: Uint32Array.of(lastLine.length) };
+    this.rememberLastEntry({ rows: 1, times: BigInt64Array.of(to), text: lastLine, ...bounds }, 0);
+    this.#lastLow = Number.NaN;
   }
 
   removeChunk(chunk: MemChunk): void {
@@ -110,32 +150,25 @@ export class Stream implements StreamId {
 
   /** Keeps the text of the last entry out of later checkpoints. */
   forgetLastLine(): void {
-    // With its timestamp, a checkpoint would describe an empty line that was never pushed.
-    this.lastTime = undefined;
-    this.lastLine = NO_LINE;
-    this.#lastPairs = undefined;
+    this.#lastEntry = NO_BYTES;
+    this.#lastLow = Number.NaN;
   }
 
   /** Whether a row duplicates the last entry of an earlier, durable push. */
   duplicatesLast(rows: Block, row: number): boolean {
-    const pairs = this.#lastPairs;
-    const lastLine = this.lastLine;
+    if (getViews(rows).lanes[2 * row] !== this.#lastLow) return false;
     // Returning false is safe, since the chunk also detects duplicates.
-    if (this.unloggedCounter !== undefined || pairs === undefined) return false;
-    if (rows.times[row] !== this.lastTime) return false;
-    const last = {
-      text: lastLine,
-      starts: SINGLE_LINE_STARTS,
-      ends: Uint32Array.of(lastLine.length),
-    };
-    if (!sameLine(last, 0, rows, row)) return false;
-    return samePairs(pairsFromStrings(pairs), getRowPairs(rows.metadata, row));
+    if (this.unloggedCounter !== undefined) return false;
+    const last = this.#unpackLastEntry();
+    if (rows.times[row] !== last.times[0] || !sameLine(last, 0, rows, row)) return false;
+    return samePairs(pairsFromStrings(unpackPairs(last, 0)), getRowPairs(rows.metadata, row));
+  }
+
+  /** It works on a copy, because a view would permanently add an ArrayBuffer object to the buffer. */
+  #unpackLastEntry(): Block {
+    return unpackLines({ rows: 1, bytes: this.#lastEntry.slice() });
   }
 }
-
-const SINGLE_LINE_STARTS = Uint32Array.of(0);
-
-const NO_PAIRS: readonly string[] = [];
 
 export type FlushReason = "full" | "idle" | "max_age" | "synced" | "forced";
 
@@ -171,7 +204,9 @@ export interface MemChunk {
    * Tracks which entries are in the live index. It is set when the chunk is first picked for
    * indexing.
    */
-  coverage?: ChunkCoverage;
+  coverage?: ChunkCoverage | undefined;
+  /** Where `RecentRows` has its newest rows. */
+  lastSlice?: number | undefined;
   /** Kept only if streams are replicated. */
   digests?: ChunkDigests | undefined;
   /** Since when the chunk is due, and since when it must be stored soon, by the monotonic clock. */

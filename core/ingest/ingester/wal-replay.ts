@@ -136,9 +136,7 @@ export class Recovery {
     }
     stream.summary = undefined;
     stream.entryCount = Number(record.entryCount);
-    stream.highestTime = record.highestTime;
-    stream.lastTime = record.to;
-    stream.lastLine = record.lastLine.slice();
+    stream.restore(record);
     this.#deps.instances.getOrCreate(requireTenant(record.tenant)).raiseCounter(stream.entryCount);
     return stream.chunks.slice(stream.chunks.length - chunks.length);
   }

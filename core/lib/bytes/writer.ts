@@ -31,6 +31,11 @@ export class ByteWriter {
     return this.#offset;
   }
 
+  /** The size of the buffer. */
+  get capacity(): number {
+    return this.#bytes.length;
+  }
+
   u8(value: number): void {
     const offset = this.#reserve(1);
     this.#bytes[offset] = value;
@@ -179,6 +184,11 @@ export class ByteWriter {
   /** Writes a big-endian u32 over four bytes written before. */
   patch32(offset: number, value: number): void {
     this.#view.setUint32(offset, value);
+  }
+
+  /** Reads back what `u32le` has written. */
+  readU32le(offset: number): number {
+    return this.#view.getUint32(offset, true);
   }
 
   /** Returns a view of the output. The next write may invalidate it. */

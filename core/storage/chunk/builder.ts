@@ -7,9 +7,9 @@
  */
 
 import { release } from "../../lib/bytes/release.ts";
+import { snappyFrame } from "../../lib/compress/snappy-frame.ts";
 import type { Block } from "../../model/block.ts";
 import type { ReadLease } from "../../model/read-lease.ts";
-import { nsToMsCeil } from "../../model/time.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import { type ChunkCheckpoint, encodeHead, readCheckpoint } from "./checkpoint.ts";
@@ -21,7 +21,7 @@ import { MAX_BLOCK_ROWS, MAX_BLOCKS_WITHOUT_TARGET_SIZE } from "./layout.ts";
 import { computeTimeBounds, groupOverlappingBlocks, mergeBlocks } from "./merge.ts";
 import { metadataBytes } from "./metadata-bytes.ts";
 import { MAX_SMALL_APPEND_ROWS, SmallHead } from "./small-head.ts";
-import { SymbolTable } from "./symbols.ts";
+import { SymbolTable } from "./symbol-table.ts";
 
 export interface ChunkOptions extends BlockFormat {
   /**
@@ -39,6 +39,9 @@ export type MaybeYield = () => Promise<void> | undefined;
 /** Rows of one timestamp may grow a block to this multiple of the block size. */
 const MAX_BLOCK_GROWTH_FACTOR = 4;
 
+/** Compressing fewer bytes of rows saves too little. */
+const MIN_COMPRESSED_BYTES = 2 << 10;
+
 /** A shared table that always stays empty. */
 const NO_SYMBOLS = new SymbolTable();
 /** A shared list that always stays empty. At high cardinality most chunks never cut a block. */
@@ -51,7 +54,7 @@ export class ChunkBuilder {
    * keep their few rows in the more compact `SmallHead`.
    */
   #symbols = NO_SYMBOLS;
-  #head: HeadBlock | SmallHead = SmallHead.EMPTY;
+  #head: HeadBlock | SmallHead;
   #blocks = NO_BLOCKS;
   /** The head has reached its size limit; the next row with another timestamp cuts it. */
   #isHeadFull = false;
@@ -60,6 +63,7 @@ export class ChunkBuilder {
 
   constructor(options: ChunkOptions) {
     this.#options = options;
+    this.#head = new SmallHead(options.format, NO_SYMBOLS);
   }
 
   /**
@@ -173,18 +177,11 @@ export class ChunkBuilder {
     const previousHead = this.#head;
     // Fast path: a head block never reverts to a small head.
     if (previousHead instanceof HeadBlock) return previousHead.append(rows, row);
-    const { format } = this.#options;
     const symbols = rows.metadata === undefined ? this.#symbols : this.#ensureSymbols();
-    const next =
-      end - row > MAX_SMALL_APPEND_ROWS
-        ? undefined
-        : SmallHead.tryAppend(previousHead, rows, row, { format, symbols });
-    if (next !== undefined) {
-      this.#head = next;
+    if (end - row <= MAX_SMALL_APPEND_ROWS && previousHead.tryAppend(rows, row, symbols))
       return "appended";
-    }
-    const headFormat = { format, symbols: this.#ensureSymbols() };
-    const head = previousHead.toHeadBlock(headFormat);
+    const headFormat = { format: this.#options.format, symbols: this.#ensureSymbols() };
+    const head = previousHead.toHeadBlock(headFormat.symbols);
     const appended = head.append(rows, row);
     this.#head = SmallHead.fromHead(head, headFormat, end - row - 1);
     return appended;
@@ -243,28 +240,15 @@ export class ChunkBuilder {
 
   /** Returns handles through which a query reads the cut blocks, in order, and then the head. */
   handles(lease?: ReadLease): BlockHandle[] {
-    const handles = this.#blocks.list.map((block) => block.handle(this.#symbols.list, lease));
+    const handles = this.#blocks.list.map((block) => block.handle(this.#symbols, lease));
     if (this.#head.rows > 0) handles.push(this.#head.handle(lease));
     return handles;
   }
 
-  /**
-   * Returns the rows from a millisecond on, if they are few and all in the head. The block is valid
-   * only until the next call on any chunk; see short-tail.ts.
-   */
-  peekTail(firstMs: number): Block | undefined {
-    const { bounds } = this.#blocks;
-    if (bounds !== undefined && nsToMsCeil(bounds.maxTime) >= firstMs) return undefined;
-    return this.#head.peekTail(firstMs);
-  }
-
-  /**
-   * The chunk's head, if it is small and has all the rows. It is immutable, so it is a snapshot of
-   * the chunk that costs no allocation.
-   */
+  /** The chunk's head, if it is small and has all the rows. */
   get smallContent(): SmallHead | undefined {
     const head = this.#head;
-    return head instanceof SmallHead && head.rows > 0 && this.blocks.length === 0
+    return head instanceof SmallHead && head.rows > 0 && this.#blocks === NO_BLOCKS
       ? head
       : undefined;
   }
@@ -278,15 +262,20 @@ export class ChunkBuilder {
     return { data: this.#blocks.writeForCheckpoint(this.#symbols, this.#options), head };
   }
 
-  /** Encodes `smallContent` for a checkpoint, as a chunk of one uncompressed block. */
+  /**
+   * Encodes `smallContent` for a checkpoint, as a chunk of one block. It uses Snappy at most, because
+   * setting up another codec costs more than compressing so little.
+   */
   encodeSmallContent(): Uint8Array {
     const head = this.smallContent!;
     const { rows, minTime, maxTime, size: uncompressedSize } = head;
+    const isCompressed = uncompressedSize >= MIN_COMPRESSED_BYTES;
+    const compressed = isCompressed ? snappyFrame(head.payload()) : head.payload();
     return writeChunk({
       format: this.#options.format,
-      encoding: ENCODINGS.none,
-      symbols: { count: this.#symbols.list.length, compressed: this.#symbols.encode() },
-      blocks: [{ rows, minTime, maxTime, uncompressedSize, compressed: head.payload() }],
+      encoding: isCompressed ? ENCODINGS.snappy : ENCODINGS.none,
+      symbols: { count: this.#symbols.count, compressed: this.#symbols.encode() },
+      blocks: [{ rows, minTime, maxTime, uncompressedSize, compressed }],
     });
   }
 

@@ -4,8 +4,8 @@
  * and the uncompressed rows. See FORMAT.md.
  */
 
+import { toDataView } from "../../lib/bytes/copy.ts";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
-import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block } from "../../model/block.ts";
 import { assert, Corrupt } from "../../model/errors.ts";
@@ -63,7 +63,7 @@ export function encodeHead(head: HeadBlock | SmallHead, format: WrittenFormat): 
   out.uvarint(head.rows);
   // Format 3 has no metadata, so rows are encoded exactly as in a block.
   if (format < 4) out.raw(head.payload());
-  else writeRows(out, head.block());
+  else copyWithoutPairSizes(out, head.payload());
   return out.take();
 }
 
@@ -89,16 +89,19 @@ export function decodeHead(bytes: Uint8Array, symbols: readonly string[]): Block
   return block;
 }
 
-function writeRows(out: ByteWriter, { rows, times, text, starts, ends, metadata }: Block): void {
-  const timeWords = toLanes(times);
-  for (let row = 0; row < rows; row++) {
-    out.varint64From(timeWords, row);
-    out.uvarint(ends[row]! - starts[row]!);
-    out.slice(text, starts[row]!, ends[row]!);
-    const first = metadata?.pairStarts[row] ?? 0;
-    const end = metadata?.pairStarts[row + 1] ?? 0;
-    out.uvarint(end - first);
-    for (let position = 2 * first; position < 2 * end; position++)
-      out.uvarint(metadata!.pairs[position]!);
+/** The rows of a checkpointed head are those of a block, without the size that precedes their pairs. */
+function copyWithoutPairSizes(out: ByteWriter, payload: Uint8Array): void {
+  const cursor = new ByteCursor(payload);
+  const view = toDataView(payload);
+  let start = 0;
+  while (cursor.remaining > 0) {
+    // This skips the timestamp.
+    while (cursor.u8() >= 0x80);
+    cursor.skip(cursor.uvarint());
+    out.copy(view, start, cursor.offset);
+    const pairBytes = cursor.uvarint();
+    start = cursor.offset;
+    cursor.skip(pairBytes);
   }
+  out.copy(view, start, payload.length);
 }

@@ -16,7 +16,7 @@ import { HeadBlock } from "./head.ts";
 import type { WrittenFormat } from "./layout.ts";
 import { computeTimeBounds } from "./merge.ts";
 import type { SmallHead } from "./small-head.ts";
-import type { SymbolTable } from "./symbols.ts";
+import type { SymbolTable } from "./symbol-table.ts";
 
 /** What all blocks of a chunk have in common. */
 export interface BlockFormat {
@@ -108,7 +108,7 @@ export class CutBlock {
    * Returns a handle that is valid during the lease, or indefinitely without one. `symbols` must be
    * those the block was written with, because reordering a chunk renumbers them.
    */
-  handle(symbols: readonly string[], lease?: ReadLease): BlockHandle {
+  handle(symbols: SymbolTable, lease?: ReadLease): BlockHandle {
     assert(this.#ownership !== "released", "a block was already released");
     // Bytes that are still being compressed cannot be leased.
     if (!this.isCompressed || !lease?.add(this.#bytes)) this.#ownership = "shared";
@@ -119,8 +119,8 @@ export class CutBlock {
       rows,
       bytes,
       allocatesText: this.isCompressed && this.#blockFormat.encoding !== ENCODINGS.none,
-      read: () => this.read(symbols),
-      content: () => this.#content(symbols),
+      read: () => this.read(symbols.list),
+      content: () => this.#content(symbols.list),
     };
   }
 
@@ -245,7 +245,7 @@ export class CutBlocks {
     { format, encoding }: BlockFormat,
   ): (symbols: Uint8Array) => Uint8Array {
     const blocks = this.list.map((block) => block.toCompressedBlock());
-    const count = table.list.length;
+    const { count } = table;
     return (compressed) => writeChunk({ format, encoding, symbols: { count, compressed }, blocks });
   }
 }

@@ -11,7 +11,7 @@ import { utf8 } from "../../lib/bytes/text.ts";
 import { splitRows } from "./decode-rows.ts";
 import { HeadBlock } from "./head.ts";
 import type { WrittenFormat } from "./layout.ts";
-import { SymbolTable } from "./symbols.ts";
+import { SymbolTable } from "./symbol-table.ts";
 
 /** Generates rows from few distinct values, so that equal timestamps and duplicates are common. */
 const row = fc.tuple(

@@ -7,16 +7,15 @@ import { getViews } from "../../lib/bytes/block-views.ts";
 import { returnBuffer, takeBuffer } from "../../lib/bytes/buffer-pool.ts";
 import { copyBytes, growArray, toDataView } from "../../lib/bytes/copy.ts";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
-import { compareTimes, toMsCeil } from "../../lib/bytes/timestamp-lanes.ts";
+import { compareTimes } from "../../lib/bytes/timestamp-lanes.ts";
 import { uvarintSize, writeUvarint, writeVarint64 } from "../../lib/bytes/varint.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import type { ReadLease } from "../../model/read-lease.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import { DuplicateDetector, NO_PAIRS, type Pairs } from "./deduplicate.ts";
 import { PAIR_SIZE, type WrittenFormat } from "./layout.ts";
-import { decodeTail, MAX_TAIL_BYTES, MAX_TAIL_ROWS } from "./short-tail.ts";
 import { sortedByTime } from "./sort.ts";
-import type { SymbolTable } from "./symbols.ts";
+import type { SymbolTable } from "./symbol-table.ts";
 
 /** The capacity allocated with the first row. */
 interface Capacity {
@@ -200,27 +199,6 @@ export class HeadBlock {
     return { minTime, maxTime, rows, bytes, read, content: read };
   }
 
-  /** See `ChunkBuilder.peekTail`. */
-  peekTail(firstMs: number): Block | undefined {
-    if (!this.#isAscending) return undefined;
-    const lanes = this.#lanes;
-    let first = this.#rows;
-    while (first > 0 && toMsCeil(lanes[2 * first - 2]!, lanes[2 * first - 1]! | 0) >= firstMs) {
-      if (this.#rows - --first > MAX_TAIL_ROWS) return undefined;
-    }
-    const { bytes, view: source, size: end } = this.#text;
-    const hasPairs = this.#format >= 4;
-    let start = first === 0 ? 0 : this.#ends[first - 1]!;
-    if (first > 0 && hasPairs) {
-      // The previous row ends with its pairs, which begin with their size.
-      if (bytes[start]! >= 0x80) return undefined;
-      start += 1 + bytes[start]!;
-    }
-    if (end - start > MAX_TAIL_BYTES) return undefined;
-    const symbols = hasPairs ? this.#symbols.list : undefined;
-    return decodeTail({ source, start, end, symbols }, firstMs);
-  }
-
   /**
    * Returns the encoded, uncompressed block. The result is a view unless rows arrived out of order
    * and had to be sorted.
@@ -271,7 +249,7 @@ export class HeadBlock {
   }
 
   #toPairs(interned: Uint32Array): Pairs {
-    return { symbols: this.#symbols.list, pairs: interned, start: 0, end: interned.length };
+    return new TablePairs(this.#symbols, interned, 0, interned.length);
   }
 
   #getPairs(row: number): Pairs {
@@ -433,7 +411,7 @@ class HeadPairs {
   getRow(row: number): Pairs {
     const start = 2 * this.#pairStarts[row]!;
     const end = 2 * this.#pairStarts[row + 1]!;
-    return { symbols: this.#symbols.list, pairs: this.#pairs, start, end };
+    return new TablePairs(this.#symbols, this.#pairs, start, end);
   }
 
   /** Returns a column of views that later appends do not change. */
@@ -443,6 +421,27 @@ class HeadPairs {
       pairStarts: this.#pairStarts.subarray(0, rows + 1),
       pairs: this.#pairs.subarray(0, 2 * this.#pairStarts[rows]!),
     };
+  }
+}
+
+/** Decodes the symbols only if asked, which happens when two rows have the same time and line. */
+class TablePairs implements Pairs {
+  readonly pairs: Uint32Array;
+  readonly start: number;
+  readonly end: number;
+  readonly #table: SymbolTable;
+  #symbols: readonly string[] | undefined;
+
+  constructor(table: SymbolTable, pairs: Uint32Array, start: number, end: number) {
+    this.pairs = pairs;
+    this.start = start;
+    this.end = end;
+    this.#table = table;
+  }
+
+  get symbols(): readonly string[] {
+    this.#symbols ??= this.#table.list;
+    return this.#symbols;
   }
 }
 

@@ -10,7 +10,7 @@ import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
 import { ChunkBuilder } from "./builder.ts";
 import { HeadBlock } from "./head.ts";
-import { SymbolTable } from "./symbols.ts";
+import { SymbolTable } from "./symbol-table.ts";
 
 /**
  * Generates rows from few distinct values, so that duplicates are common. Some lines exceed

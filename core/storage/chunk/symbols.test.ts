@@ -6,7 +6,8 @@ import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { Random } from "../../sim/random.ts";
 import { metadataBytes } from "./metadata-bytes.ts";
-import { decodeSymbols, SymbolTable } from "./symbols.ts";
+import { SymbolTable } from "./symbol-table.ts";
+import { decodeSymbols } from "./symbols.ts";
 
 test("a symbol keeps the index of its first occurrence, in tables of any size", () => {
   const random = new Random(1);
@@ -20,6 +21,25 @@ test("a symbol keeps the index of its first occurrence, in tables of any size", 
     assert.equal(table.intern(symbol), expected.indexOf(symbol));
   }
   assert.deepEqual(table.list, expected);
+});
+
+test("a table lists and encodes symbols of any size and alphabet, also between additions", () => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const random = new Random(seed);
+    const table = new SymbolTable();
+    const expected: string[] = [];
+    for (let step = 0; step < 200; step++) {
+      const text = random
+        .pick(["a", "é", "😀"])
+        .repeat(random.pick([0, 1, 32, 126, 127, 128, 300]));
+      const symbol = text + random.pick(["", `${random.int(0, 10)}`]);
+      if (!expected.includes(symbol)) expected.push(symbol);
+      assert.equal(table.intern(symbol), expected.indexOf(symbol));
+      if (random.chance(0.2)) assert.deepEqual(table.list, expected);
+    }
+    assert.deepEqual(decodeSymbols(table.encode(), table.count), expected);
+    assert.equal(table.size, utf8(expected.join("")).length);
+  }
 });
 
 test("internRow() gives the same indexes as intern(), also if the table has repeats", () => {

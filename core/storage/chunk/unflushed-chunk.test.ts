@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { blockToRows, rowsToBlock, type TestRow } from "../../../fixtures/chunk/rows.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
-import { nsToMsCeil } from "../../model/time.ts";
 import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import { settle } from "../../sim/clock.ts";
@@ -139,36 +138,4 @@ test("damage to a spilled part of one or several blocks is reported", async () =
     await assert.rejects(chunk.toCheckpoint(), /damaged/);
     await assert.rejects(chunk.encode(), /damaged/);
   }
-});
-
-test("peekTail() gives the rows that the blocks have from a millisecond on, or nothing", async () => {
-  let peekedRows = 0;
-  let refusals = 0;
-  for (let seed = 1; seed <= 30; seed++) {
-    const random = new Random(seed);
-    const format = random.pick([3, 4] as const);
-    const chunk = new UnflushedChunk({
-      ...OPTIONS,
-      format,
-      blockSize: random.pick([500, 1 << 20]),
-    });
-    const lateChance = random.pick([0, 0, 0.02]);
-    const manyPairs = Array.from({ length: 70 }, (_, pair) => [`name${pair}`, "a"] as const);
-    for (let step = 0; step < 200; step++) {
-      const offset = 400_000 * (random.chance(lateChance) ? random.int(0, step + 1) : step);
-      const [time, line, metadata = []] = createRow(random, offset);
-      const text = random.chance(0.01) ? "x".repeat(20_000) : line;
-      chunk.append(rowsToBlock([[time, text, random.chance(0.02) ? manyPairs : metadata]]), 0);
-      if (random.chance(0.01)) await spill(chunk);
-      if (random.chance(0.7)) continue;
-      const firstMs = nsToMsCeil(time) + 1 - random.pick([0, 1, 2, 10, Infinity]);
-      const all = await readRows(chunk.handles());
-      const tail = chunk.peekTail(firstMs);
-      const expected = all.filter(([rowTime]) => nsToMsCeil(rowTime) >= firstMs);
-      if (tail === undefined) refusals++;
-      else assert.deepEqual(blockToRows(tail), expected, `seed ${seed}, step ${step}`);
-      peekedRows += tail?.rows ?? 0;
-    }
-  }
-  assert.ok(peekedRows > 2000 && refusals > 200, `${peekedRows} rows, ${refusals} refusals`);
 });

@@ -23,8 +23,6 @@ const SMALL_BUFFER_OVERHEAD_BYTES = 500;
 const BUFFER_OVERHEAD_BYTES = 1500;
 const PART_OVERHEAD_BYTES = 250;
 
-/** Compressing fewer bytes of rows saves too little for the fixed cost of a codec. */
-const MIN_COMPRESSED_BYTES = 2 << 10;
 /** Parts with fewer bytes of rows compress poorly, and cost more to find than to read. */
 const SMALL_PART_BYTES = 32 << 10;
 /** A join takes at least this many small parts, and multiplies the size of the largest by this. */
@@ -91,6 +89,11 @@ export class UnflushedChunk {
 
   get parts(): PartList | undefined {
     return this.#parts;
+  }
+
+  /** Format 3 drops structured metadata. */
+  get storesMetadata(): boolean {
+    return this.#options.format >= 4;
   }
 
   get rows(): number {
@@ -188,16 +191,9 @@ export class UnflushedChunk {
     return this.#frozen?.handles(lease).concat(handles) ?? handles;
   }
 
-  /** See `ChunkBuilder.peekTail`. */
-  peekTail(firstMs: number): Block | undefined {
-    if (this.#frozen !== undefined || (this.#parts && this.#parts.lastMs >= firstMs))
-      return undefined;
-    return this.#buffer?.peekTail(firstMs);
-  }
-
-  /** The rows that are in no part, if they are few. See `ChunkBuilder.smallContent`. */
-  get smallBuffer(): SmallHead | undefined {
-    return this.#frozen === undefined ? this.#buffer?.smallContent : undefined;
+  /** A snapshot of the rows that are in no part, if they are few. */
+  snapshotSmallBuffer(): SmallHead | undefined {
+    return this.#frozen === undefined ? this.#buffer?.smallContent?.snapshot() : undefined;
   }
 
   /** Compresses the buffered rows into a part in memory. Rows may be appended and read meanwhile. */
@@ -289,7 +285,7 @@ export class UnflushedChunk {
     const buffer = this.#buffer;
     if (buffer?.rows) {
       if (this.#nextCheckBytes === 0) this.#planSizeCheck();
-      if (buffer.smallContent !== undefined && buffer.rowBytes < MIN_COMPRESSED_BYTES) {
+      if (buffer.smallContent !== undefined) {
         this.#appendPart(new ChunkPart(buffer.encodeSmallContent()));
       } else {
         buffer.cut();

@@ -1,13 +1,17 @@
 /**
  * Builds a `MemoryGroup`: the ingester's in-memory index over a batch of recent log lines (rows).
- * Lines are either parsed from text with `addBlock`, or taken from existing groups with `copyRows`,
+ * Lines are either parsed from text with `addBatch`, or taken from existing groups with `copyRows`,
  * which is how groups are merged. `finish` returns the result.
  */
 
+import { toDataView } from "../../lib/bytes/copy.ts";
+import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import { sharedTextCache } from "../../lib/bytes/text-cache.ts";
 import { toLanes, toMsCeil } from "../../lib/bytes/timestamp-lanes.ts";
 import { metadataName } from "../../lib/labels/metadata-name.ts";
-import type { Block, MetadataColumn } from "../../model/block.ts";
+import type { Block } from "../../model/block.ts";
 import { getOrInsert } from "../../model/maps.ts";
+import { type PackedRows, unpackLines } from "../chunk/packed-rows.ts";
 import { MAX_SHORT_VALUE_BYTES, VERBATIM } from "./column-builder.ts";
 import { hashBytes, hashString } from "./hash.ts";
 import { findRowKeys, pairKey } from "./id-keys.ts";
@@ -23,7 +27,6 @@ import {
 import { MAX_NAME_LENGTH, MAX_NAMES } from "./metadata-builder.ts";
 import { listStart, packRowLists, type RowCopier, toCodes } from "./row-lists.ts";
 import { FieldColumns, NO_SHAPE, type ParsedFields, ShapesBuilder } from "./shapes.ts";
-import { TextBuffer } from "./text-buffer.ts";
 
 /**
  * The most rows in a group. The numbers of a field's distinct values must fit in 16 bits, and the
@@ -69,8 +72,9 @@ export class MemoryGroupBuilder {
     return this.rows === MAX_ROWS || this.#lineBytes >= MAX_LINE_BYTES;
   }
 
-  /** Parses as many rows of a non-empty block as fit, and returns their number. */
-  async addBlock(block: Block): Promise<number> {
+  /** Parses as many rows of a non-empty batch as fit, and returns their number. */
+  async addBatch(batch: PackedRows): Promise<number> {
+    const block = unpackLines(batch);
     const lanes = toLanes(block.times);
     let row = 0;
     while (row < block.rows && !this.#isFull && !this.#lines.terms.isFull) {
@@ -142,13 +146,16 @@ export class MemoryGroupBuilder {
   }
 
   #addKeysAndMetadata(block: Block, first: number, end: number): void {
+    const cursor = new ByteCursor(block.text);
+    const view = toDataView(block.text);
     let row = first;
     while (row < end) {
       const { rows, words, firstList } = findRowKeys(ID_SCHEME, block, row, end);
       const batchEnd = row + rows;
       for (let list = firstList; row < batchEnd; row++, list = words[list]!) {
         this.#addLineKeys(words, list, block.ends[row]! - block.starts[row]!);
-        this.#metadata.addRow(block.metadata, row);
+        cursor.offset = block.ends[row]!;
+        this.#metadata.addRow(cursor, view);
         this.#keyEnds.push(this.#keys.length);
       }
     }
@@ -186,36 +193,36 @@ class MetadataShapes {
   /** The fields by normalized name, and by each name as the chunks spell it. */
   readonly #byName = new Map<string, MetadataField>();
   readonly #bySpelling = new Map<string, MetadataField>();
-  /** The values of the current row. */
-  readonly #buffer = new TextBuffer();
 
   /** Each pair with a long value is also added to `idKeys`, since its column may drop it. */
   constructor(idKeys: IntList) {
     this.#idKeys = idKeys;
   }
 
-  addRow(metadata: MetadataColumn | undefined, row: number): void {
-    const variant = metadata === undefined ? VALID : this.#addPairs(metadata, row);
-    this.shapes.endRow(variant, this.#buffer.view);
+  /** Adds the packed pairs at the cursor. `view` has the same bytes. */
+  addRow(cursor: ByteCursor, view: DataView): void {
+    this.shapes.endRow(this.#addPairs(cursor, view), view);
   }
 
   createCopier(source: ParsedFields<MetadataShape>): RowCopier {
     return this.shapes.createCopier(source, ({ name }) => this.#internName(name)?.number ?? -1);
   }
 
-  #addPairs({ symbols, pairStarts, pairs }: MetadataColumn, row: number): number {
-    let start = 0;
-    for (let pair = pairStarts[row]!; pair < pairStarts[row + 1]!; pair++) {
-      const spelling = symbols[pairs[2 * pair]!] ?? "";
+  #addPairs(cursor: ByteCursor, view: DataView): number {
+    for (let left = cursor.uvarint(); left > 0; left--) {
+      const nameSize = cursor.uvarint();
+      const spelling = sharedTextCache.read(cursor.bytes, cursor.offset, cursor.offset + nameSize);
+      cursor.skip(nameSize);
       const field = this.#bySpelling.get(spelling) ?? this.#internSpelling(spelling);
       if (field === undefined || field.lastRow === this.shapes.row) return NO_SHAPE;
       field.lastRow = this.shapes.row;
-      const size = this.#buffer.encode(symbols[pairs[2 * pair + 1]!] ?? "", start);
-      const end = start + size;
+      const size = cursor.uvarint();
+      const start = cursor.offset | 0;
+      const end = (start + size) | 0;
+      cursor.offset = end;
       if (size > MAX_SHORT_VALUE_BYTES)
-        this.#idKeys.push(pairKey(field.nameHash, hashBytes(this.#buffer.view, start, end)));
+        this.#idKeys.push(pairKey(field.nameHash, hashBytes(view, start, end)));
       if (!this.shapes.addField(field.number, start, end, VERBATIM)) return NO_SHAPE;
-      start = end;
     }
     return VALID;
   }

@@ -1,8 +1,8 @@
 /** The input of a `MemoryGroup` as plain data, so that another thread can build it. */
-import { getViews } from "../../lib/bytes/block-views.ts";
 import { release } from "../../lib/bytes/release.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
-import type { Block, MetadataColumn } from "../../model/block.ts";
+import type { Block } from "../../model/block.ts";
+import { type PackedRows, packRow } from "../chunk/packed-rows.ts";
 import { IntList } from "./int-list.ts";
 import type { Pause } from "./line-parser.ts";
 import type { MemoryGroupData } from "./memory-group.ts";
@@ -12,11 +12,20 @@ import { MAX_LINE_BYTES, MemoryGroupBuilder } from "./memory-group-builder.ts";
 export interface GroupTask {
   readonly kind: "group";
   readonly rows: number;
-  /** The rows of many streams, so their timestamps are in no order. Running consumes their text. */
-  readonly batches: readonly Block[];
+  /** The rows of many streams, so their timestamps are in no order. Running consumes their bytes. */
+  readonly batches: readonly PackedRows[];
   readonly sources: readonly MemoryGroupData[];
   /** Three numbers for each range: its source, its first row and its end. */
   readonly ranges: Int32Array;
+}
+
+/** Packed rows within the output of a writer. */
+export interface PackedRange {
+  readonly source: ByteWriter;
+  readonly start: number;
+  readonly end: number;
+  readonly rows: number;
+  readonly lineBytes: number;
 }
 
 /** Runs a task on another thread, or returns undefined if the caller should run it. */
@@ -29,8 +38,8 @@ export async function runGroupTask(
 ): Promise<MemoryGroupData> {
   const builder = new MemoryGroupBuilder(pause);
   for (const batch of batches) {
-    if ((await builder.addBlock(batch)) < batch.rows) break;
-    release(batch.text);
+    if ((await builder.addBatch(batch)) < batch.rows) break;
+    release(batch.bytes);
   }
   for (let index = 0; index < ranges.length; index += 3)
     await builder.copyRows(sources[ranges[index]!]!, ranges[index + 1]!, ranges[index + 2]!);
@@ -43,36 +52,27 @@ const BATCH_BYTES = 200 << 10;
 export class GroupTaskBuilder {
   rows = 0;
   lineBytes = 0;
-  readonly #batches: Block[] = [];
+  readonly #batches: PackedRows[] = [];
   readonly #sources: MemoryGroupData[] = [];
   readonly #ranges = new IntList();
-  /** The columns of the current batch. */
-  readonly #text = new ByteWriter();
-  readonly #lanes = new IntList();
-  readonly #ends = new IntList();
-  readonly #pairEnds = new IntList();
-  readonly #pairs = new IntList();
-  #symbols: string[] = [];
-  /** The symbol that was last added at each position of a row. Most rows repeat it. */
-  #lastSymbols: number[] = [];
+  readonly #batch = new ByteWriter();
+  #batchRows = 0;
 
   /** Copies up to `maxRows` rows, as far as their lines fit into a group. Returns their number. */
   addLines(block: Block, maxRows: number): number {
     const { rows, starts, ends, metadata } = block;
-    const { lanes, text: view } = getViews(block);
     let row = 0;
     for (; row < rows && row < maxRows && this.lineBytes < MAX_LINE_BYTES; row++) {
-      this.#text.copy(view, starts[row]!, ends[row]!);
-      this.#ends.push(this.#text.size);
-      this.#lanes.push(lanes[2 * row]! | 0);
-      this.#lanes.push(lanes[2 * row + 1]! | 0);
-      if (metadata !== undefined) this.#addPairs(metadata, row);
-      this.#pairEnds.push(this.#pairs.length >> 1);
-      this.lineBytes += ends[row]! - starts[row]!;
-      if (this.#text.size >= BATCH_BYTES) this.#endBatch();
+      packRow(this.#batch, block, row, metadata);
+      this.#countPacked(1, ends[row]! - starts[row]!);
     }
-    this.rows += row;
     return row;
+  }
+
+  /** Copies rows that are already packed. They must fit. */
+  addPacked({ source, start, end, rows, lineBytes }: PackedRange): void {
+    this.#batch.append(source, start, end);
+    this.#countPacked(rows, lineBytes);
   }
 
   /** Adds the rows [first, end) of another group. */
@@ -85,54 +85,23 @@ export class GroupTaskBuilder {
     for (let row = first; row < end; row++) this.lineBytes += source.lengths[row]!;
   }
 
-  /** Returns the timestamp of a row that `addLines` has copied. Call `finish` first. */
-  timeOf(row: number): bigint {
-    let index = 0;
-    while (row >= this.#batches[index]!.rows) row -= this.#batches[index++]!.rows;
-    return this.#batches[index]!.times[row]!;
-  }
-
   finish(): GroupTask {
-    if (this.#ends.length > 0) this.#endBatch();
+    if (this.#batchRows > 0) this.#endBatch();
     const ranges = this.#ranges.view();
     const { rows } = this;
     return { kind: "group", rows, batches: this.#batches, sources: this.#sources, ranges };
   }
 
-  #addPairs({ symbols, pairStarts, pairs }: MetadataColumn, row: number): void {
-    const first = 2 * pairStarts[row]!;
-    const last = this.#lastSymbols;
-    for (let position = 0; first + position < 2 * pairStarts[row + 1]!; position++) {
-      const symbol = symbols[pairs[first + position]!] ?? "";
-      if (position === last.length || this.#symbols[last[position]!] !== symbol)
-        last[position] = this.#symbols.push(symbol) - 1;
-      this.#pairs.push(last[position]!);
-    }
+  #countPacked(rows: number, lineBytes: number): void {
+    this.rows += rows;
+    this.lineBytes += lineBytes;
+    this.#batchRows += rows;
+    if (this.#batch.size >= BATCH_BYTES) this.#endBatch();
   }
 
   #endBatch(): void {
-    const bounds = startWithZero(this.#ends);
-    this.#batches.push({
-      rows: this.#ends.length,
-      times: new BigInt64Array(this.#lanes.view().slice().buffer),
-      text: this.#text.take(),
-      starts: bounds.subarray(0, -1),
-      ends: bounds.subarray(1),
-      metadata: {
-        symbols: this.#symbols,
-        pairStarts: startWithZero(this.#pairEnds),
-        pairs: new Uint32Array(this.#pairs.view()),
-      },
-    });
-    this.#text.reset();
-    for (const list of [this.#lanes, this.#ends, this.#pairEnds, this.#pairs]) list.length = 0;
-    this.#symbols = [];
-    this.#lastSymbols = [];
+    this.#batches.push({ rows: this.#batchRows, bytes: this.#batch.take() });
+    this.#batch.reset();
+    this.#batchRows = 0;
   }
-}
-
-function startWithZero(ends: IntList): Uint32Array {
-  const bounds = new Uint32Array(ends.length + 1);
-  bounds.set(ends.view(), 1);
-  return bounds;
 }

@@ -51,7 +51,7 @@ const PROBES: Record<FastPathName, readonly [setup: string, TestRequest]> = {
   timeWindows: ["memory-half-flushed", BULK_ERRORS],
   streamPasses: ["passes", instant('sum(count_over_time({app=~".+"} [3h]))')],
   indexThread: ["memory-merged", COUNT],
-  shortTails: ["memory-merged", COUNT],
+  recentRows: ["memory-merged", COUNT],
   blockReads: ["long-range", lines('{app="bulk"} |= "panic disk"')],
   directRuns: ["tenants", graph('sum by (env) (count_over_time({app="small"} [30m]))')],
   paneReuse: ["indexed", COUNT],

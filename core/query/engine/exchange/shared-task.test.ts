@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { blockToRows, rowsToBlock } from "../../../../fixtures/chunk/rows.ts";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
 import { HeadBlock } from "../../../storage/chunk/head.ts";
-import { SymbolTable } from "../../../storage/chunk/symbols.ts";
+import { SymbolTable } from "../../../storage/chunk/symbol-table.ts";
 import { toSharedTask } from "./shared-task.ts";
 import type { FilterTask } from "./tasks.ts";
 

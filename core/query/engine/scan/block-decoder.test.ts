@@ -14,7 +14,7 @@ import { ENCODINGS } from "../../../ports/codecs.ts";
 import { decodeBlock } from "../../../storage/chunk/decode.ts";
 import { HeadBlock } from "../../../storage/chunk/head.ts";
 import type { WrittenFormat } from "../../../storage/chunk/layout.ts";
-import { SymbolTable } from "../../../storage/chunk/symbols.ts";
+import { SymbolTable } from "../../../storage/chunk/symbol-table.ts";
 import { planLogScan } from "../plan/physical.ts";
 import type { LiteralSet } from "../plan/predicate.ts";
 import { BlockDecoder } from "./block-decoder.ts";

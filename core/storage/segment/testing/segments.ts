@@ -13,7 +13,7 @@ import type { IndexAccess, IndexedChunk, RowGroup } from "../../../ports/chunk-i
 import { ENCODINGS } from "../../../ports/codecs.ts";
 import { createSpillFile } from "../../../sim/spill-file.ts";
 import { writeChunk } from "../../chunk/encode.ts";
-import { SymbolTable } from "../../chunk/symbols.ts";
+import { SymbolTable } from "../../chunk/symbol-table.ts";
 import { SegmentBuilder, type SegmentInput } from "../builder.ts";
 import { extractLines } from "../extract-lines.ts";
 import { MemoryGroup } from "../memory-group.ts";
