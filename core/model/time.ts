@@ -18,6 +18,11 @@ export function msToNs(ms: number): bigint {
   return BigInt(ms) * NS_PER_MS;
 }
 
+/** Returns the earliest timestamp that rounds up to a millisecond. */
+export function startOfMs(timeMs: number): bigint {
+  return msToNs(timeMs - 1) + 1n;
+}
+
 /** Formats as RFC 3339 in UTC with whole seconds, such as `2026-11-23T06:34:59Z`. */
 export function printSeconds(ns: bigint): string {
   return `${formatDateTime(ns).replace(" ", "T")}Z`;

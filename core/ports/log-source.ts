@@ -203,12 +203,26 @@ export interface MemorySpan extends BaseSpan {
   readonly data?: (() => Promise<SpanData | undefined>) | undefined;
   /** Set if in-memory segments describe some of the rows. `open` and `data` still return all. */
   readonly indexed?: MemoryIndex | undefined;
+  /** Set if the span has all lines of an ingester's chunk. The same chunk has the same object. */
+  readonly history?: ChunkHistory | undefined;
+  /** `history.lateAppends` when the span was listed. */
+  readonly lateAppends?: number | undefined;
   /**
    * Set if the span has only indexed runs, all of which overlap the selected range. A
    * stream has one such span in each listing. It is no snapshot: reading its text throws ReaderLost
    * if the chunk has changed.
    */
   readonly directListing?: object | undefined;
+}
+
+/** What has happened to an ingester's chunk since a query first listed it, besides newer lines. */
+export interface ChunkHistory {
+  /** How often a line was added in or before the millisecond of its stream's newest line. */
+  lateAppends: number;
+  /** The most milliseconds by which such a line was older. */
+  maxLateMs: number;
+  /** Set once exactly its lines have been uploaded. */
+  storedAs: ChunkRef | undefined;
 }
 
 /**

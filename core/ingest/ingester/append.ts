@@ -194,9 +194,9 @@ export function appendRows(stream: Stream, range: RowRange, context: AppendConte
     if (chunk.builder.append(rows, row, end) === "duplicate") duplicates++;
     else {
       if (hashes !== undefined) chunk.digests?.add(lanes, hashes, row, first);
-      // A row that is newer than another row of this push cannot fall into the indexed time range.
+      // No index or query has yet seen the time after another row of this push.
       if (!isNewest || !hasAppendedNewest)
-        chunk.coverage?.noteAppended(toMsCeil(low, high), context.nowMs);
+        noteAppended(chunk, toMsCeil(low, high), toMsCeil(newestLow, newestHigh), context.nowMs);
     }
     if (row === first) extended = isNewest ? chunk : undefined;
     else if (chunk !== extended) extended = undefined;
@@ -298,6 +298,15 @@ function takeRateTokens(stream: Stream, size: number, { rate, nowMs }: RateConte
   return stream.rateLimitBucket.take(size, rate!, nowMs);
 }
 
+/** Tells the index and the cached results about a row. `newestMs` is the stream's before that row. */
+function noteAppended(chunk: MemChunk, timeMs: number, newestMs: number, nowMs: number): void {
+  const { coverage, history } = chunk;
+  coverage?.noteAppended(timeMs, nowMs);
+  if (history === undefined || timeMs > newestMs) return;
+  history.lateAppends++;
+  history.maxLateMs = Math.max(history.maxLateMs, newestMs - timeMs);
+}
+
 /** Returns the newest chunk that is not for late lines. */
 export function findCurrentChunk({ chunks }: Stream): MemChunk | undefined {
   let index = chunks.length - 1;
@@ -321,6 +330,7 @@ function addChunk(
     lastUpdatedMs: nowMs,
     bufferedSinceMs: undefined,
     coverage: undefined,
+    history: undefined,
     lastSlice: undefined,
     closed: false,
     flushedMs: undefined,

@@ -73,11 +73,6 @@ export class Run extends CompactTimeRange implements IndexedRows {
   }
 }
 
-/** Returns the earliest timestamp that rounds up to a millisecond. */
-export function startOfMs(timeMs: number): bigint {
-  return msToNs(timeMs - 1) + 1n;
-}
-
 /** Returns the last millisecond that the runs of a chunk cover. */
 export function lastCoveredMs(runs: readonly Run[]): number {
   return runs.at(-1)?.lastMs ?? Number.NEGATIVE_INFINITY;

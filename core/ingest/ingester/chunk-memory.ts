@@ -23,7 +23,7 @@ import type { MemChunk, Stream } from "./stream.ts";
 
 /** The approximate sizes of the objects that stay in memory even when a chunk is spilled. */
 const STREAM_OVERHEAD_BYTES = 1000;
-const CHUNK_OVERHEAD_BYTES = 600;
+const CHUNK_OVERHEAD_BYTES = 650;
 const BLOCK_OVERHEAD_BYTES = 120;
 /** What a row adds to a head besides its line: its columns and typical metadata. */
 const ROW_OVERHEAD_BYTES = 100;

@@ -12,10 +12,11 @@ import { lowerBound } from "../../lib/bytes/lower-bound.ts";
 import { maxBigInt, minBigInt } from "../../model/bigints.ts";
 import { type Block, lineBytes, sumRows } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
-import { msToNs, nsToMsCeil } from "../../model/time.ts";
+import { msToNs, nsToMsCeil, startOfMs } from "../../model/time.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type {
   BlockHandle,
+  ChunkHistory,
   InMemoryBlock,
   MemoryIndex,
   MemorySpan,
@@ -33,7 +34,7 @@ import {
   MAX_SPARSE_FRACTION,
   toInMemoryBlock,
 } from "../../storage/store/open-span.ts";
-import { countCoveredRows, type Run, startOfMs } from "./chunk-coverage.ts";
+import { countCoveredRows, type Run } from "./chunk-coverage.ts";
 import type { MemChunk } from "./stream.ts";
 
 /** The memory of a span with the scan's records of it, and of the handle of each of its blocks. */
@@ -63,6 +64,8 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
   readonly storedAs: ChunkRef | undefined;
   readonly runs: readonly Run[];
   readonly lineBytes: number;
+  readonly lateAppends: number;
+  readonly #history: ChunkHistory;
   readonly #tailStartMs: number;
   readonly #hasDuplicates: boolean;
   readonly #parts: PartList | undefined;
@@ -86,12 +89,16 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
   }
 
   private constructor(
-    { builder, storedAs, coverage }: MemChunk,
+    chunk: MemChunk,
     { minTime, maxTime }: Pick<MemorySpan, "minTime" | "maxTime">,
     buffered: SmallHead | readonly BlockHandle[],
     query: Select,
     codecs: Codecs,
   ) {
+    const { builder, storedAs, coverage } = chunk;
+    chunk.history ??= { lateAppends: 0, maxLateMs: 0, storedAs };
+    this.#history = chunk.history;
+    this.lateAppends = chunk.history.lateAppends;
     this.minTime = minTime;
     this.maxTime = maxTime;
     this.storedAs = storedAs;
@@ -117,6 +124,11 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
 
   get isFilling(): boolean {
     return true;
+  }
+
+  /** It is no own property, so that a copy with other lines does not keep it. */
+  get history(): ChunkHistory {
+    return this.#history;
   }
 
   /** Leaves out the parts that are wholly outside a range of milliseconds. */

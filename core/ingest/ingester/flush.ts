@@ -305,6 +305,7 @@ export class Flusher {
         clock,
       );
       chunk.storedAs = ref;
+      if (chunk.history !== undefined) chunk.history.storedAs = ref;
       chunk.flushedMs = clock.ticksMs();
       stream.summary = undefined;
       this.#unindexed.push({ instance, stream, chunk, generation });

@@ -16,7 +16,7 @@ import { lineBytes, sumRows } from "../../model/block.ts";
 import { MemoryExhausted } from "../../model/errors.ts";
 import { FAST_PATHS } from "../../model/fast-paths.ts";
 import { groupBy } from "../../model/maps.ts";
-import { nsToMsCeil } from "../../model/time.ts";
+import { nsToMsCeil, startOfMs } from "../../model/time.ts";
 import type { Timestamps } from "../../ports/chunk-index.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import { computeTimeBounds, groupOverlappingBlocks } from "../../storage/chunk/merge.ts";
@@ -40,7 +40,6 @@ import {
   lastCoveredMs,
   type Run,
   type RunBounds,
-  startOfMs,
 } from "./chunk-coverage.ts";
 import { readMerged } from "./chunk-span.ts";
 import { chooseMerge, chooseRegrouping, isLarge, type Merge } from "./merge-policy.ts";

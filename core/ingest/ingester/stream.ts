@@ -9,7 +9,7 @@ import type { TokenBucket } from "../../lib/concurrency/token-bucket.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import type { Labels } from "../../model/labels.ts";
-import type { StreamVolume } from "../../ports/log-source.ts";
+import type { ChunkHistory, StreamVolume } from "../../ports/log-source.ts";
 import {
   getRowPairs,
   pairsFromStrings,
@@ -205,6 +205,8 @@ export interface MemChunk {
    * indexing.
    */
   coverage?: ChunkCoverage | undefined;
+  /** Created by the first query that reads the chunk. Cached results keep it after the flush. */
+  history?: ChunkHistory | undefined;
   /** Where `RecentRows` has its newest rows. */
   lastSlice?: number | undefined;
   /** Kept only if streams are replicated. */

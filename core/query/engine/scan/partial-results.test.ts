@@ -79,6 +79,7 @@ class Testbed {
   readonly #clock = new SimClock(EPOCH + 600n * SECOND, 0);
   readonly #ingester: Ingester;
   readonly #bucket: Bucket;
+  readonly #pushes: Parameters<typeof push>[1][] = [];
   readonly #plain: Querier;
   readonly #caching: Querier;
 
@@ -131,7 +132,12 @@ class Testbed {
       line: `n=${drawValue()}`,
       metadata: [],
     }));
+    this.#pushes.push(entries);
     await push(this.#ingester, entries, {});
+  }
+
+  repeatPush(random: Random): Promise<void> {
+    return push(this.#ingester, random.pick(this.#pushes.slice(-4)), {});
   }
 
   async indexInMemory(): Promise<void> {
@@ -142,6 +148,12 @@ class Testbed {
 
   flush(): Promise<void> {
     return this.#ingester.createFlusher(this.#bucket).sweep({ force: true });
+  }
+
+  async flushPod(pod: string): Promise<void> {
+    for (const { labels, chunks } of this.#ingester.instance(SINGLE_TENANT).streams())
+      if (labelValue(labels, "pod") === pod) for (const chunk of chunks) chunk.closed = true;
+    await this.#ingester.createFlusher(this.#bucket).sweep({ uploadIndex: true });
   }
 
   /** Asserts that both queriers agree, and returns the fraction of lines that was evaluated again. */
@@ -198,6 +210,21 @@ test("a refresh evaluates only the new lines, whether the others are stored or i
   assert.ok((await testbed.compareAndMeasureRescan(COUNT_QUERY, timeAt(165))) < 0.3);
 });
 
+test("a refresh evaluates only the new lines of chunks that were indexed, merged or flushed since", async () => {
+  const random = new Random(1);
+  const testbed = new Testbed();
+  const query = 'sum by (pod) (count_over_time({app="x"} [3m]))';
+  await testbed.push(random, 0, 200);
+  assert.equal(await testbed.compareAndMeasureRescan(query, timeAt(200), true), 1);
+  for (let now = 203; now < 260; now += 3) {
+    await testbed.push(random, now - 3, now);
+    await testbed.indexInMemory();
+    if (now % 4 === 0) await testbed.flushPod(random.pick(PODS));
+    const rescanned = await testbed.compareAndMeasureRescan(query, timeAt(now), true);
+    assert.ok(rescanned < 0.15, `${rescanned} of the lines at second ${now}`);
+  }
+});
+
 test("a refreshed instant query evaluates only the ends of its window, even if that grows", async () => {
   const random = new Random(1);
   const testbed = new Testbed();
@@ -248,7 +275,10 @@ test("sliding queries stay exact across late lines, flushes, deletes and hidden 
       // Sometimes a late line arrives in a part of the range that may already be cached.
       if (random.chance(0.2)) await testbed.push(random, earlier, earlier + 1);
       if (random.chance(0.8)) await testbed.indexInMemory();
-      if (random.chance(0.15)) await testbed.flush();
+      if (random.chance(0.1)) await testbed.flush();
+      if (random.chance(0.2)) await testbed.flushPod(random.pick(PODS));
+      // A client repeats a push, whose lines may by now be stored.
+      if (random.chance(0.15)) await testbed.repeatPush(random);
       if (random.chance(0.1)) testbed.hiddenPod = random.pick(["", ...PODS]);
       const deleted = random.pick(['{pod="a"}', '{app="x"} |= "1"']);
       testbed.deletes = random.chance(0.15) ? deleteFrom(earlier, deleted) : undefined;

@@ -3,15 +3,14 @@
  *
  * A range aggregation keeps one state per series and pane, which is the time between two window
  * boundaries, or a part of an instant query's window (see ../plan/reusable-panes.ts).
- * After a scan, these states are cached together with a digest of each pane's inputs:
- * the stored chunks and the runs of in-memory segments that overlap it. Inputs are immutable. The
- * next query lists its own inputs as usual, reuses the longest sequence of panes whose bounds and
- * digests are unchanged, and scans the time before and after it.
+ * After a scan, these states are cached together with a record of their inputs. Stored chunks are
+ * immutable, and each pane gets a digest of those that overlap it. For an ingester's chunks, see
+ * chunk-progress.ts. The next query lists its own inputs as usual, reuses the longest sequence of panes
+ * whose bounds and digests are unchanged, and scans the time before and after it.
  *
  * Nothing is ever invalidated. A late line, a processed delete or a different access policy changes
- * the inputs, and so the digests. A pane is "volatile", and never reused, if it overlaps data that
- * has no immutable identity: unindexed lines in memory, remote lines, or a chunk with a pending
- * delete.
+ * the inputs. A pane is "volatile", and never reused, if it overlaps data that has no identity: remote
+ * lines, or a chunk with a pending delete.
  */
 
 import { lowerBound } from "../../../lib/bytes/lower-bound.ts";
@@ -21,7 +20,6 @@ import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { NS_PER_SECOND } from "../../../model/time.ts";
 import { withoutNotes } from "../../../model/warnings.ts";
-import type { MemoryIndex } from "../../../ports/log-source.ts";
 import type { SpansInOrder } from "../exchange/partition.ts";
 import type { LeafRun } from "../operators/range/leaf.ts";
 import {
@@ -37,9 +35,21 @@ import { hasReusablePanes } from "../plan/reusable-panes.ts";
 import { treeKey } from "../plan/scans.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import type { CachedColumns } from "./cached-columns.ts";
-import { getGroupId } from "./group-ids.ts";
+import {
+  ChunkProgress,
+  canResume,
+  isCutAtEnd,
+  isCutAtStart,
+  ProgressComparison,
+} from "./chunk-progress.ts";
 import { RangeDigests } from "./range-digests.ts";
-import { clipSpan, estimateLineBytes, type OrderedSpan, type ScanBounds } from "./scan-order.ts";
+import {
+  byLow,
+  clipSpan,
+  estimateLineBytes,
+  type OrderedSpan,
+  type ScanBounds,
+} from "./scan-order.ts";
 
 const REGION_BYTES = 64 << 20;
 const COLUMNS_REGION_BYTES = 128 << 20;
@@ -107,9 +117,9 @@ export async function aggregateWithCache(
 
   const pacer = new Pacer(context.clock, context.signal);
   const key = createKey(plan, cache.scope);
-  const inputs = await PaneInputs.from(streams, panes, pacer);
   const cached = cache.region.panes.get(key);
-  const unchanged = cached && inputs.findUnchanged(cached.inputs);
+  const inputs = new PaneInputs(panes);
+  const { unchanged, unreadFrom } = await inputs.collect(streams, cached?.inputs, pacer);
   if (cached === undefined || unchanged === undefined) {
     await scan(streams);
   } else {
@@ -117,7 +127,8 @@ export async function aggregateWithCache(
     if (cached.valueCounts) leaves[0]!.getValueCounts().restore(cached.valueCounts, unchanged);
     for (const [index, leaf] of leaves.entries())
       await leaf.merge(shiftPanes(cached.states[index]!, unchanged), pacer);
-    await scan(excludeTimeRange(streams, cached.inputs.getTimeRange(unchanged), plan.scan));
+    const reused = cached.inputs.getTimeRange(unchanged);
+    await scan(excludeTimeRange(streams, reused, plan.scan, unreadFrom));
   }
 
   // A warning means that some lines could not be read, which may succeed next time.
@@ -162,59 +173,88 @@ function createKey({ scan, leaves, steps, consumers }: MetricScan, scope: string
   return treeKey({ scope, pipelines, step, phase: first % step, period });
 }
 
-/** Returns the parts of each stream before and after a time range, as separate streams. */
+/**
+ * Returns the parts of each stream before and after a time range, as separate streams. For the spans
+ * in `unreadFrom`, the range ends early.
+ */
 function excludeTimeRange(
   streams: readonly SpansInOrder[],
   excluded: ScanBounds,
   { from, through }: MetricScan["scan"],
+  unreadFrom: ReadonlyMap<OrderedSpan, bigint>,
 ): SpansInOrder[] {
   const before = { low: from, high: excluded.low - 1n };
   const after = { low: excluded.high + 1n, high: through - 1n };
+  const findEnd = (span: OrderedSpan) => {
+    const low = unreadFrom.get(span);
+    if (low === undefined) return after;
+    return { low: maxBigInt(excluded.low, minBigInt(low, after.low)), high: after.high };
+  };
   const remaining: SpansInOrder[] = [];
-  for (const bounds of [before, after].filter(({ low, high }) => low <= high)) {
+  for (const findBounds of [() => before, findEnd]) {
     for (const { stream, spans } of streams) {
-      const clipped = spans.flatMap((span) => clipSpan(span, bounds));
-      if (clipped.length > 0) remaining.push({ stream, spans: clipped });
+      const clipped = spans.flatMap((span) => clipSpan(span, findBounds(span)));
+      if (clipped.length > 0) remaining.push({ stream, spans: clipped.sort(byLow) });
     }
   }
   return remaining;
 }
 
-/** The digests of the inputs of a scan's panes. Pane p is the time (edges[p − 1], edges[p]]. */
+/** The inputs of a scan's panes. Pane p is the time (edges[p − 1], edges[p]]. */
 class PaneInputs {
   readonly #edges: Float64Array;
-  /** The time from which `edges` count, and the time of the last edge, in Unix nanoseconds. */
+  /** The time from which `edges` count, in Unix nanoseconds. */
   readonly #baseTime: bigint;
-  readonly #lastTime: bigint;
+  readonly #range: ScanBounds;
   readonly #roundedBaseTime: number;
   readonly #digests: RangeDigests;
+  readonly #progress = new ChunkProgress();
 
-  private constructor({ edges, baseTime }: Panes) {
+  constructor({ edges, baseTime }: Panes) {
     this.#edges = edges;
     this.#baseTime = baseTime;
-    this.#lastTime = baseTime + BigInt(edges.at(-1)!);
+    this.#range = { low: baseTime + 1n, high: baseTime + BigInt(edges.at(-1)!) };
     this.#roundedBaseTime = Number(baseTime);
-    // The extra pane is for times after the last edge.
-    this.#digests = new RangeDigests(edges.length + 1);
+    this.#digests = this.#createDigests();
   }
 
-  static async from(streams: readonly SpansInOrder[], panes: Panes, pacer: Pacer) {
-    const inputs = new PaneInputs(panes);
-    const firstTime = panes.baseTime + 1n;
+  /** Records the spans, and finds what can be reused of an earlier scan. */
+  async collect(streams: readonly SpansInOrder[], earlier: PaneInputs | undefined, pacer: Pacer) {
+    const range = this.#range;
+    // These leave out the stored chunks that the earlier scan read in memory.
+    const comparable = this.#createDigests();
+    const comparison = new ProgressComparison(
+      earlier === undefined ? new ChunkProgress() : earlier.#progress,
+      range,
+      (low, high) => this.#add(comparable, low, high),
+    );
     for (let index = 0; index < streams.length; index++) {
-      for (const span of streams[index]!.spans) inputs.#addSpan(span, firstTime);
+      const { spans } = streams[index]!;
+      for (const span of spans) {
+        if (canResume(span, range)) {
+          this.#progress.add(span, range);
+          if (earlier !== undefined) comparison.compareInMemory(span, spans);
+          continue;
+        }
+        this.#addSpan(this.#digests, span);
+        if (earlier !== undefined && !comparison.compareStored(span, spans))
+          this.#addSpan(comparable, span);
+      }
       if (index % STREAMS_PER_STEP === 0) await pacer.step();
     }
-    inputs.#digests.finish();
-    return inputs;
+    comparison.finish();
+    this.#digests.finish();
+    comparable.finish();
+    const unchanged = earlier && this.#findUnchanged(comparable, earlier);
+    return { unchanged, unreadFrom: comparison.unreadFrom };
   }
 
   get bytes(): number {
-    return this.#edges.buffer.byteLength + this.#digests.bytes;
+    return this.#edges.buffer.byteLength + this.#digests.bytes + this.#progress.bytes;
   }
 
   /** Returns the longest sequence of an earlier scan's panes that this scan can reuse. */
-  findUnchanged(earlier: PaneInputs): PaneShift | undefined {
+  #findUnchanged(digests: RangeDigests, earlier: PaneInputs): PaneShift | undefined {
     const edges = this.#edges;
     const elapsed = Number(this.#baseTime - earlier.#baseTime);
     let longest: PaneShift | undefined;
@@ -224,8 +264,7 @@ class PaneInputs {
       const end = earlier.#edges[oldPane]! - elapsed;
       const pane = lowerBound(edges, end, 1, edges.length);
       const hasSameBounds = edges[pane - 1] === start && edges[pane] === end;
-      length =
-        hasSameBounds && this.#digests.equals(pane, earlier.#digests, oldPane) ? length + 1 : 0;
+      length = hasSameBounds && digests.equals(pane, earlier.#digests, oldPane) ? length + 1 : 0;
       const longestLength = longest === undefined ? 0 : longest.end - longest.first;
       if (length > longestLength)
         longest = { first: oldPane + 1 - length, end: oldPane + 1, shift: pane - oldPane };
@@ -240,39 +279,25 @@ class PaneInputs {
     };
   }
 
-  #addSpan({ span, chunk, low, high }: OrderedSpan, firstTime: bigint): void {
-    // An ingester may be asked for any part of a span, and the digests do not tell where it is cut.
-    const whole = chunk ?? span;
-    if (low > firstTime && low > whole.minTime) this.#add(low, low);
-    if (high < this.#lastTime && high < whole.maxTime) this.#add(high, high);
-
-    if (span.kind === "stored" && !span.hasDeletes) {
-      // The checksum covers the chunk's tenant and labels as well as its lines.
-      const { checksum, fromMs, throughMs } = span.chunk.ref;
-      this.#add(low, high, [checksum, fromMs, throughMs]);
-    } else if (span.kind === "memory" && span.indexed !== undefined) {
-      this.#addRuns(span.indexed, low, high);
-    } else {
-      this.#add(low, high);
-    }
+  /** The extra pane is for times after the last edge. */
+  #createDigests(): RangeDigests {
+    return new RangeDigests(this.#edges.length + 1);
   }
 
-  #addRuns(index: MemoryIndex, low: bigint, high: bigint): void {
-    for (const { group, firstRow, rows, minTime, maxTime } of index.runs) {
-      const first = maxBigInt(minTime, low);
-      const last = minBigInt(maxTime, high);
-      if (first <= last) this.#add(first, last, [getGroupId(group), firstRow, rows]);
-    }
-    if (!index.hasTail) return;
-    // Selecting no indexed rows leaves only the unindexed tail.
-    const tail = index.select([]);
-    this.#add(tail.minTime, tail.maxTime);
+  #addSpan(digests: RangeDigests, ordered: OrderedSpan): void {
+    const { span, low, high } = ordered;
+    // The digests do not tell where within a pane a span is cut.
+    if (isCutAtStart(ordered, this.#range)) this.#add(digests, low, low);
+    if (isCutAtEnd(ordered, this.#range)) this.#add(digests, high, high);
+    const ref = span.kind === "stored" && !span.hasDeletes ? span.chunk.ref : undefined;
+    // The checksum covers the chunk's tenant and labels as well as its lines.
+    this.#add(digests, low, high, ref && [ref.checksum, ref.fromMs, ref.throughMs]);
   }
 
   /** An input without an identity is volatile. */
-  #add(low: bigint, high: bigint, identity?: readonly number[]): void {
+  #add(digests: RangeDigests, low: bigint, high: bigint, identity?: readonly number[]): void {
     const first = this.#findPane(low, -ROUNDING_NS);
-    this.#digests.add(first, this.#findPane(high, ROUNDING_NS), identity);
+    digests.add(first, this.#findPane(high, ROUNDING_NS), identity);
   }
 
   /**
