@@ -299,6 +299,24 @@ test("rows from the shared buffer are indexed like those that are read from thei
   }
 });
 
+test("long lines are indexed before they overflow the shared buffer, whose memory is then freed", async () => {
+  const testbed = new Testbed();
+  const { liveIndex } = testbed.ingester;
+  const path = FAST_PATHS.recentRows;
+  const usesBefore = path.uses;
+  const line = " ".repeat(100_000);
+  for (let push = 0; push < 500; push++) {
+    await testbed.clock.advance(50);
+    await testbed.push(`${push}`, [{ time: testbed.clock.now(), line }]);
+    await liveIndex!.idle;
+  }
+  await testbed.index();
+  assert.equal(path.uses - usesBefore, 500);
+  assert.equal(await testbed.coveredRows(), 500);
+  await testbed.index();
+  assert.ok(testbed.memory.usedBytes < 1 << 20, `${testbed.memory.usedBytes} bytes are reserved`);
+});
+
 test("many small cuts are merged into few segments", async () => {
   const testbed = new Testbed();
   for (let round = 0; round < 100; round++) {

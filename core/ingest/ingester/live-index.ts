@@ -199,18 +199,23 @@ export class LiveIndex {
     for (const stream of logged) tenant.changed.add(stream);
     tenant.rowsSinceCut += rows;
     tenant.rowsSinceUpdate += rows;
-    if (!this.#expectsCut(tenant)) return;
+    if (!this.#buffersRows(instance, tenant)) return;
     for (let index = 0; index < groups.length; index++) {
       const chunk = extended[index];
       if (chunk !== undefined && this.#answersFor(instance, logged[index]!))
         tenant.recentRows.add(chunk, rangeOf(groups[index]!));
     }
+    if (tenant.recentRows.needsCut) void this.#cut(instance);
   }
 
-  /** Whether new rows are likely to be indexed before they have filled their buffer. */
-  #expectsCut(tenant: TenantState): boolean {
+  /**
+   * Most rows of a bulk load are left to the flush, or wait long for their cut. Many streams that
+   * are being queried are cut promptly at any rate.
+   */
+  #buffersRows({ streamCount }: Instance, tenant: TenantState): boolean {
     if (this.#isPaused || !FAST_PATHS.recentRows.isEnabled) return false;
-    return !(tenant.isBulkLoading || tenant.rowsSinceUpdate > BULK_ROWS) || this.#isQueried(tenant);
+    const isBulkLoading = tenant.isBulkLoading || tenant.rowsSinceUpdate > BULK_ROWS;
+    return !isBulkLoading || (streamCount >= MANY_STREAMS && this.#isQueried(tenant));
   }
 
   noteQuery(instance: Instance): void {
@@ -234,7 +239,7 @@ export class LiveIndex {
       const tenant = this.#getTenant(instance);
       tenant.isBulkLoading = tenant.rowsSinceUpdate > BULK_ROWS;
       tenant.rowsSinceUpdate = 0;
-      if (!this.#expectsCut(tenant)) tenant.recentRows.clear();
+      if (!this.#buffersRows(instance, tenant)) tenant.recentRows.clear();
       // Merging comes first, because it may free the memory that the cut needs.
       await this.#merge(instance, tenant);
       if (this.#isCutDue(instance, tenant)) await this.#cut(instance);

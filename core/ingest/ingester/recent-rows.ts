@@ -22,6 +22,7 @@ import type { MemChunk } from "./stream.ts";
 /** The buffers of all tenants together take at most this much, and this share of the index's memory. */
 const MAX_BYTES = 32 << 20;
 const MAX_MEMORY_FRACTION = 1 / 4;
+const CUT_FRACTION = 1 / 4;
 /** A page takes no further slice once it has this size. The first of a tenant starts small. */
 const PAGE_BYTES = 192 << 10;
 const PAGE_CAPACITY = 224 << 10;
@@ -57,28 +58,37 @@ export class RecentRows {
   readonly #spare: Page[] = [];
   #open: Page | undefined;
   #openNumber = 0;
+  #unmarkedBytes = 0;
+  readonly #maxBytes: number;
 
   /** All tenants share the reservation. */
   constructor(memory: MemoryReservation) {
     this.#memory = memory;
+    this.#maxBytes = Math.min(MAX_BYTES, MAX_MEMORY_FRACTION * memory.holder.maxBytes);
+  }
+
+  /** Whether a cut should start now, so that the buffer does not fill before that cut ends. */
+  get needsCut(): boolean {
+    return this.#unmarkedBytes >= CUT_FRACTION * this.#maxBytes;
   }
 
   /** Adds the rows that were just appended to a chunk. The first must be newer than all its others. */
   add(chunk: MemChunk, range: RowRange): void {
     const memory = this.#memory;
-    const maxBytes = Math.min(MAX_BYTES, MAX_MEMORY_FRACTION * memory.holder.maxBytes);
-    const hasRoom = memory.usedBytes < maxBytes || this.#spare.length > 0;
+    const hasRoom = memory.usedBytes < this.#maxBytes || this.#spare.length > 0;
     if (!hasRoom || !areDistinctAndOrdered(range)) return;
     const { batch, first, end } = range;
     const { builder, lastSlice } = chunk;
     const page = this.#getOpenPage();
     const { packed, slices } = page;
     const metadata = builder.storesMetadata ? batch.metadata : undefined;
+    const start = packed.size;
     let lineBytes = 0;
     for (let row = first; row < end; row++) {
       packRow(packed, batch, row, metadata);
       lineBytes += batch.ends[row]! - batch.starts[row]!;
     }
+    this.#unmarkedBytes += packed.size - start;
     chunk.lastSlice = this.#openNumber * PAGE_ADDRESSES + slices.length;
     slices.push(lastSlice === undefined ? -1 : Math.floor(lastSlice / PAGE_ADDRESSES));
     slices.push((lastSlice ?? 0) % PAGE_ADDRESSES);
@@ -128,6 +138,7 @@ export class RecentRows {
   mark(): () => void {
     const numbers = [...this.#pages.keys()];
     this.#open = undefined;
+    this.#unmarkedBytes = 0;
     return () => {
       this.#freeSpare();
       for (const number of numbers) this.#retire(number);
