@@ -136,7 +136,7 @@ export class RowsBuilder {
       symbols: this.#symbols,
       symbolSizes: this.#symbolSizes,
       pairStarts: this.#pairStarts.subarray(0, rows + 1),
-      pairs: this.#pairs.viewFrom(0),
+      pairs: this.#pairs.view(),
     };
     return { rows, times, text, starts, ends, metadata };
   }
@@ -240,8 +240,7 @@ export class PairList {
     this.#symbolPairs[at + 1] = value;
   }
 
-  /** Returns a view of the pairs from `first` on. */
-  viewFrom(first: number): Uint32Array {
-    return this.#symbolPairs.subarray(2 * first, 2 * this.count);
+  view(): Uint32Array {
+    return this.#symbolPairs.subarray(0, 2 * this.count);
   }
 }

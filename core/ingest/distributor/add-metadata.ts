@@ -46,7 +46,7 @@ export function* addMetadata(
     if (endsStep(row)) yield;
   }
   if (pairs.count === 0) return block;
-  return withMetadata(block, { symbols, pairStarts, pairs: pairs.viewFrom(0) });
+  return withMetadata(block, { symbols, pairStarts, pairs: pairs.view() });
 }
 
 /** It runs for each stream of a push, where a spread that adds a member would be slow. */

@@ -283,8 +283,7 @@ export class Ingester implements Pusher {
       // yet.
       if (stream.unloggedCounter === group.counter) stream.unloggedCounter = undefined;
       // Tails get lines only after the write, so that what they show survives a crash.
-      if (this.tailers.wants(tenant, stream))
-        this.tailers.offer(tenant, stream, group.rows, group.selection);
+      this.tailers.offer(tenant, stream, group);
     }
   }
 }

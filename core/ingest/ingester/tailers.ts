@@ -14,6 +14,7 @@ import { MAX_QUEUED_BYTES, SubscriberQueue } from "../../model/subscriber-queue.
 import type { Tenant } from "../../model/tenant.ts";
 import type { TailFilter, TailSelect } from "../../ports/tail.ts";
 import { copyRows } from "../../storage/chunk/sort.ts";
+import type { EntriesToLog } from "../../storage/wal/record.ts";
 
 /** While memory is plentiful, this much may wait for a filter, which covers a few of the largest pushes. */
 const MAX_UNFILTERED_BYTES = 64 << 20;
@@ -45,22 +46,15 @@ export class Tailers {
     return tailer;
   }
 
-  wants(tenant: Tenant, stream: StreamId): boolean {
-    const tailers = this.#byTenant.get(tenant);
-    if (tailers === undefined) return false;
-    for (const tailer of tailers) if (tailer.wants(stream)) return true;
-    return false;
-  }
-
-  /** Delivers rows to the matching subscribers, copying them only if there is one. */
-  offer(tenant: Tenant, stream: StreamId, rows: Block, accepted: Uint32Array | undefined): void {
+  /** Delivers rows to the matching subscribers, reading and copying them only if there is one. */
+  offer(tenant: Tenant, stream: StreamId, pushed: Pick<EntriesToLog, "rows" | "selection">): void {
     const tailers = this.#byTenant.get(tenant);
     if (tailers === undefined) return;
     let copy: Block | undefined;
     for (const tailer of tailers) {
       if (!tailer.wants(stream)) continue;
       // The copy keeps the arrival order, which is the order that a tail shows.
-      copy ??= copyRows(rows, accepted);
+      copy ??= copyRows(pushed.rows, pushed.selection);
       tailer.offer({ stream, block: copy });
     }
   }

@@ -14,6 +14,7 @@ import { sharedTextCache } from "../../lib/bytes/text-cache.ts";
 import type { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
+import { getOrInsert } from "../../model/maps.ts";
 import type { RowRange } from "../../model/row-range.ts";
 
 /** Writes the streams of one record. */
@@ -73,8 +74,8 @@ class MetadataWriter {
   readonly #boundsBySymbols = new Map<readonly string[], Int32Array>();
 
   useSymbols(symbols: readonly string[]): void {
-    this.#bounds = this.#boundsBySymbols.get(symbols) ?? new Int32Array(2 * symbols.length + 2);
-    this.#boundsBySymbols.set(symbols, this.#bounds);
+    const create = () => new Int32Array(2 * symbols.length + 2);
+    this.#bounds = getOrInsert(this.#boundsBySymbols, symbols, create);
   }
 
   write(out: ByteWriter, { symbols, pairStarts, pairs }: MetadataColumn, row: number): void {
