@@ -2,10 +2,9 @@
 import { labelValue } from "../../lib/labels/labels.ts";
 import { escapeRegex } from "../../lib/text/escape-regex.ts";
 import type { LogExpr } from "../../logql/syntax/ast.ts";
-import type { Labels } from "../../model/labels.ts";
+import { type Labels, SERVICE_NAME } from "../../model/labels.ts";
 import type { Matcher } from "../../model/matcher.ts";
 
-const SERVICE_NAME = "service_name";
 const SERVICE_LABELS = [SERVICE_NAME, "service", "app", "container", "job"];
 
 /** Leaves out the labels that the server has added, which an agent's stage would not find. */

@@ -8,7 +8,7 @@
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import type { Block } from "../../model/block.ts";
-import type { Labels } from "../../model/labels.ts";
+import { type Labels, SERVICE_NAME } from "../../model/labels.ts";
 import {
   addFieldsAsMetadata,
   isTimeSet,
@@ -25,7 +25,7 @@ import {
 } from "./otlp-value.ts";
 import { checkLabelMapSize, LabelSizeLimiter } from "./raw-stream.ts";
 import { MAX_STREAMS, PushMetadata, RowsBuilder, tooMany } from "./rows-builder.ts";
-import { SERVICE_NAME, UNKNOWN_SERVICE } from "./service-name.ts";
+import { UNKNOWN_SERVICE } from "./service-name.ts";
 
 /** One stream of a push in OTLP. */
 export interface OtlpStream {

@@ -3,9 +3,8 @@
  * such as `app`, or else gets "unknown_service".
  */
 import { createLabels, labelValue, printLabels } from "../../lib/labels/labels.ts";
-import type { ParsedLabels } from "../../model/labels.ts";
+import { type ParsedLabels, SERVICE_NAME } from "../../model/labels.ts";
 
-export const SERVICE_NAME = "service_name";
 export const UNKNOWN_SERVICE = "unknown_service";
 
 /** Labels of the streams that Loki derives from others, which already belong to a service. */

@@ -10,7 +10,7 @@ import { StepCounter, type Steps } from "../../lib/concurrency/steps.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
-import type { Labels } from "../../model/labels.ts";
+import { type Labels, SERVICE_NAME } from "../../model/labels.ts";
 import type { Limits } from "../../model/limits.ts";
 import type { PushStream } from "../../model/push.ts";
 import { countLineBytes, countRows, type RowRange, rangeOf } from "../../model/row-range.ts";
@@ -20,7 +20,6 @@ import type { Meter } from "../../ports/meter.ts";
 import { sameLine } from "../../storage/chunk/deduplicate.ts";
 import { metadataBytes } from "../../storage/chunk/metadata-bytes.ts";
 import { compactSymbols, pickRows } from "../../storage/chunk/sort.ts";
-import { SERVICE_NAME } from "../codec/service-name.ts";
 import { Policies } from "./policies.ts";
 import { countDiscarded, countMetadataBytes } from "./received-metrics.ts";
 import {

@@ -16,14 +16,13 @@ import { CompactTimeRange } from "../../lib/bytes/compact-time-range.ts";
 import { lowerBound } from "../../lib/bytes/lower-bound.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
 import type { StreamId } from "../../model/block.ts";
-import type { Labels } from "../../model/labels.ts";
+import { type Labels, SERVICE_NAME } from "../../model/labels.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { msToNs, nsToMsCeil } from "../../model/time.ts";
 import type { IndexedRows } from "../../ports/chunk-index.ts";
 import { hashString } from "../../storage/segment/hash.ts";
 import type { MemoryGroup } from "../../storage/segment/memory-group.ts";
 import { TextBuffer } from "../../storage/segment/text-buffer.ts";
-import { SERVICE_NAME } from "../codec/service-name.ts";
 import type { LocalFile } from "./spill-files.ts";
 
 /** An estimate of the memory that a run takes, with the references to it. */
