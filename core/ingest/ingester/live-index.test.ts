@@ -7,7 +7,7 @@
  */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
@@ -17,7 +17,7 @@ import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { blockOf, type TestEntry } from "../../logql/stages/testing/blocks.ts";
 import { sumRows } from "../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
-import { FAST_PATHS } from "../../model/fast-paths.ts";
+import { configureFastPaths, FAST_PATHS } from "../../model/fast-paths.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { NS_PER_MS, nsToMsCeil } from "../../model/time.ts";
 import type { IndexedRows } from "../../ports/chunk-index.ts";
@@ -410,7 +410,14 @@ test("a stream with very old timestamps does not keep segments from being merged
   assert.ok((await testbed.runs()).length <= 20);
 });
 
-test("large segments with a few lines of every stream are regrouped by stream", async () => {
+/** The shared buffer starts cuts by itself, but a test of large segments must choose their sizes. */
+function disableEarlyCuts(t: TestContext): void {
+  configureFastPaths("recentRows=off");
+  t.after(() => configureFastPaths(""));
+}
+
+test("large segments with a few lines of every stream are regrouped by stream", async (t) => {
+  disableEarlyCuts(t);
   const testbed = new Testbed({ chunkEncoding: "none" });
   const apps = times(40, (index) => `app-${index}`);
   // Each cut fills 40/64 of a segment, which makes it large. Four runs per stream trigger a
@@ -426,7 +433,8 @@ test("large segments with a few lines of every stream are regrouped by stream", 
   assert.equal(await testbed.coveredRows(), 4 * apps.length);
 });
 
-test("a regrouping reads no other segment, though it has runs between those of the inputs", async () => {
+test("a regrouping reads no other segment, though it has runs between those of the inputs", async (t) => {
+  disableEarlyCuts(t);
   const testbed = new Testbed({ chunkEncoding: "none", chunkTargetSize: 64 << 20 });
   const apps = times(40, (index) => `app-${index}`);
   const padded = (n: number, bytes: number) => ({ ...entry(10 * n), line: "#".repeat(bytes) });
@@ -460,7 +468,8 @@ test("a regrouping reads no other segment, though it has runs between those of t
   assert.equal(baseMs + offsets[runs[2]!.firstRow]!, Number.parseInt(text[66]!, 10));
 });
 
-test("a merge goes on while the cut that it has started is still running", async () => {
+test("a merge goes on while the cut that it has started is still running", async (t) => {
+  disableEarlyCuts(t);
   const tasks: string[] = [];
   const { promise: merged, resolve: onMerged } = Promise.withResolvers<void>();
   const offloadIndexing: OffloadGroupTask = async (task) => {
