@@ -9,7 +9,7 @@
 
 import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
 import { msToNs, nsToMsCeil, startOfMs } from "../../../model/time.ts";
-import type { ChunkHistory } from "../../../ports/log-source.ts";
+import type { ChunkHistory, MemorySpan } from "../../../ports/log-source.ts";
 import type { OrderedSpan, ScanBounds } from "./scan-order.ts";
 
 /** The numbers that are recorded of each chunk. Milliseconds are rounded up. */
@@ -89,7 +89,8 @@ export class ProgressComparison {
     const { span, low } = ordered;
     if (span.kind !== "memory") return;
     const cutMs = isCutAtStart(ordered, this.#range) ? nsToMsCeil(low) : undefined;
-    this.#resume(ordered, this.#match(span.history!, cutMs) ?? low, others);
+    const unreadFrom = this.#isOlder(span) ? undefined : this.#match(span.history!, cutMs);
+    this.#resume(ordered, unreadFrom ?? low, others);
   }
 
   /** Returns whether the span is the stored copy of a chunk that was read in memory. */
@@ -113,6 +114,14 @@ export class ProgressComparison {
       const [firstMs, lastMs] = this.#numbers.slice(FIELDS * position, FIELDS * (position + 1));
       this.#invalidate(startOfMs(firstMs!), msToNs(lastMs!));
     }
+  }
+
+  /** A query may be scanned after one that began later, and whose snapshot has more lines. */
+  #isOlder({ history, maxTime, lateAppends }: MemorySpan): boolean {
+    const position = this.#unmatched.get(history!);
+    if (position === undefined) return false;
+    const read = (field: number) => this.#numbers[FIELDS * position + field]!;
+    return nsToMsCeil(maxTime) < read(FIELD.lastMs) || lateAppends! < read(FIELD.lateAppends);
   }
 
   /** Returns where the earlier scan stopped, if it read the chunk from the same start. */

@@ -20,7 +20,7 @@ import { configureFastPaths, FAST_PATHS } from "../../../model/fast-paths.ts";
 import { type QueryResult, resultSeries } from "../../../model/result.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
 import { nsToMs } from "../../../model/time.ts";
-import type { ReadHints, Select } from "../../../ports/log-source.ts";
+import type { ReadHints, Select, StreamSpans } from "../../../ports/log-source.ts";
 import { NOOP_LOGGER } from "../../../ports/logger.ts";
 import { NOOP_METER } from "../../../ports/meter.ts";
 import {
@@ -76,6 +76,9 @@ class Testbed {
   /** The pod that the source hides, as an access policy does. */
   hiddenPod = "";
   deletes: DeleteFilter | undefined;
+  lastListing: readonly StreamSpans[] | undefined;
+  /** What the source returns instead of its present state, as an ingester's snapshot does. */
+  snapshot: readonly StreamSpans[] | undefined;
   readonly #clock = new SimClock(EPOCH + 600n * SECOND, 0);
   readonly #ingester: Ingester;
   readonly #bucket: Bucket;
@@ -109,7 +112,8 @@ class Testbed {
     const all = joinSources([new IngesterSource(this.#ingester), this.#bucket.source]);
     const isVisible = ({ labels }: StreamId) => labelValue(labels, "pod") !== this.hiddenPod;
     const streams = async (select: Select, hints?: ReadHints) => {
-      const found = await all.streams(select, hints);
+      const found = this.snapshot ?? (await all.streams(select, hints));
+      this.lastListing = found;
       return found.filter(({ stream }) => isVisible(stream));
     };
     const filters = { getFilter: async () => this.deletes, listProblems: async () => [] };
@@ -208,6 +212,22 @@ test("a refresh evaluates only the new lines, whether the others are stored or i
   assert.equal(await testbed.compareAndMeasureRescan(COUNT_QUERY, timeAt(160)), 0);
   await testbed.push(random, 161, 165);
   assert.ok((await testbed.compareAndMeasureRescan(COUNT_QUERY, timeAt(165))) < 0.3);
+});
+
+test("a query of an older snapshot does not get the lines that a newer one has cached", async () => {
+  for (const from of [150, 120]) {
+    const random = new Random(from);
+    const testbed = new Testbed();
+    await testbed.push(random, 110, 150);
+    await testbed.compareAndMeasureRescan(COUNT_QUERY, timeAt(170));
+    const older = testbed.lastListing;
+    await testbed.push(random, from, from + 15);
+    await testbed.compareAndMeasureRescan(COUNT_QUERY, timeAt(170));
+    testbed.snapshot = older;
+    await testbed.compareAndMeasureRescan(COUNT_QUERY, timeAt(170));
+    testbed.snapshot = undefined;
+    await testbed.compareAndMeasureRescan(COUNT_QUERY, timeAt(170));
+  }
 });
 
 test("a refresh evaluates only the new lines of chunks that were indexed, merged or flushed since", async () => {
