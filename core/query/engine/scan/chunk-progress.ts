@@ -4,7 +4,8 @@
  * Those chunks grow, are indexed, merged and flushed between any two refreshes of a large tenant, so
  * nothing about their location identifies their lines. But they are only appended to. It is therefore
  * enough to record the last millisecond that was read of each, and to continue from there. Only an
- * out-of-order line, or a chunk that is gone, makes a part of the earlier result unusable.
+ * out-of-order line, a chunk that is gone, or a snapshot that is older than the earlier scan's makes a
+ * part of the earlier result unusable.
  */
 
 import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
@@ -89,8 +90,7 @@ export class ProgressComparison {
     const { span, low } = ordered;
     if (span.kind !== "memory") return;
     const cutMs = isCutAtStart(ordered, this.#range) ? nsToMsCeil(low) : undefined;
-    const unreadFrom = this.#isOlder(span) ? undefined : this.#match(span.history!, cutMs);
-    this.#resume(ordered, unreadFrom ?? low, others);
+    this.#resume(ordered, this.#match(span.history!, cutMs, span) ?? low, others);
   }
 
   /** Returns whether the span is the stored copy of a chunk that was read in memory. */
@@ -103,7 +103,7 @@ export class ProgressComparison {
     if (history?.storedAs?.fromMs !== fromMs || history.storedAs.throughMs !== throughMs)
       return false;
     if (isCutAtStart(ordered, this.#range) || isCutAtEnd(ordered, this.#range)) return false;
-    const unreadFrom = this.#match(history, undefined);
+    const unreadFrom = this.#match(history);
     if (unreadFrom !== undefined) this.#resume(ordered, unreadFrom, others);
     return unreadFrom !== undefined;
   }
@@ -116,20 +116,19 @@ export class ProgressComparison {
     }
   }
 
-  /** A query may be scanned after one that began later, and whose snapshot has more lines. */
-  #isOlder({ history, maxTime, lateAppends }: MemorySpan): boolean {
-    const position = this.#unmatched.get(history!);
-    if (position === undefined) return false;
-    const read = (field: number) => this.#numbers[FIELDS * position + field]!;
-    return nsToMsCeil(maxTime) < read(FIELD.lastMs) || lateAppends! < read(FIELD.lateAppends);
-  }
-
-  /** Returns where the earlier scan stopped, if it read the chunk from the same start. */
-  #match(history: ChunkHistory, cutMs: number | undefined): bigint | undefined {
+  /**
+   * Returns where the earlier scan stopped, if it read the chunk from the same start and no further
+   * than `snapshot` goes. A query may be scanned after one that began later, and so saw more lines.
+   */
+  #match(history: ChunkHistory, cutMs?: number, snapshot?: MemorySpan): bigint | undefined {
     const position = this.#unmatched.get(history);
     if (position === undefined) return undefined;
     const read = (field: number) => this.#numbers[FIELDS * position + field]!;
     if (cutMs !== (read(FIELD.isCut) ? read(FIELD.firstMs) : undefined)) return undefined;
+    if (snapshot !== undefined) {
+      if (nsToMsCeil(snapshot.maxTime) < read(FIELD.lastMs)) return undefined;
+      if (snapshot.lateAppends! < read(FIELD.lateAppends)) return undefined;
+    }
     this.#unmatched.delete(history);
     const lastMs = read(FIELD.lastMs);
     if (history.lateAppends !== read(FIELD.lateAppends))
