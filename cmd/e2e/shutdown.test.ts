@@ -1,6 +1,7 @@
 /** Tests graceful shutdown: readiness, open tails, logging and durability. */
 import assert from "node:assert/strict";
-import { rm, writeFile } from "node:fs/promises";
+import { randomBytes } from "node:crypto";
+import { readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
@@ -21,6 +22,30 @@ test("after SIGTERM, /ready fails while pushes are still served during shutdown_
     await pushLines(server.url, { app: "a" }, [[nowNs(), "still taken"]]);
     assert.equal(await exited, 0);
     assert.match(server.log(), /msg="lokits stopped"/);
+  });
+});
+
+test("a server that has stopped leaves no spill files, which no delete request could reach", async () => {
+  await inFolder(async (cwd) => {
+    const wal = join(cwd, "lokits-data/wal");
+    const startNs = nowNs();
+    const lines = Array.from({ length: 2000 }, (_, index): [bigint, string] => [
+      startNs - BigInt(index),
+      randomBytes(500).toString("hex"),
+    ]);
+    const first = await startServer([], { cwd });
+    await pushLines(first.url, { app: "a" }, lines);
+    await first.stop("SIGKILL");
+
+    const second = await startServer(["-ingester.wal-replay-memory-ceiling=100KB"], { cwd });
+    assert.notDeepEqual(await readdir(join(wal, "spill")), []);
+    assert.equal(await second.stop(), 0);
+    assert.ok(!(await readdir(wal)).includes("spill"));
+
+    const third = await startServer([], { cwd });
+    const query = ["query", '{app="a"}', "--addr", third.url, "--limit", "5000", "-o", "raw"];
+    assert.equal((await lokits(query)).stdout, lines.map(([, line]) => `${line}\n`).join(""));
+    assert.equal(await third.stop(), 0);
   });
 });
 

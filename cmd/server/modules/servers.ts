@@ -80,6 +80,8 @@ export function httpModule(
     needs: [
       "tracing",
       "ring",
+      // Queries read the ingester's spill files until the server has stopped.
+      ...(hasRole("ingester") ? ["wal"] : []),
       ...(hasRole("querier") ? ["querier"] : []),
       ...(hasRole("query-frontend") ? ["frontend"] : []),
       ...(hasRole("ruler") ? ["rules"] : []),

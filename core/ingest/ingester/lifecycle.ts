@@ -17,7 +17,7 @@ import { closeChunksEarly } from "./flush-spreading.ts";
 import type { Ingester, IngesterDeps } from "./ingester.ts";
 import { LIVE_INDEX_PERIOD_MS } from "./live-index.ts";
 import { recordReplayMetrics } from "./metrics.ts";
-import { SpillFiles } from "./spill-files.ts";
+import { removeSpillFiles, SpillFiles } from "./spill-files.ts";
 import { StoreHealth } from "./store-health.ts";
 import type { MemChunk } from "./stream.ts";
 import { type UnindexedChunk, unindexedChunks } from "./unindexed-chunks.ts";
@@ -105,7 +105,7 @@ export class IngesterLifecycle {
   /** Replays the WAL, then starts accepting pushes. */
   async start(): Promise<void> {
     if (this.#disk !== undefined) {
-      await this.#spillFiles?.removeLeftovers();
+      await removeSpillFiles(this.#disk);
       await this.#replay(this.#disk);
       await this.#openWal(this.#disk);
     }

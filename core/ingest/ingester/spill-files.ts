@@ -1,7 +1,7 @@
 /**
  * The files on the WAL's disk that hold the text and the index of unflushed lines. They are scratch
- * data: they are never synced, and are removed at startup. The WAL has the same lines until they are
- * stored and indexed.
+ * data: they are never synced, and are removed at startup and at exit. The WAL has the same lines
+ * until they are stored and indexed.
  */
 
 import { crc32c } from "../../lib/bytes/crc32c.ts";
@@ -14,6 +14,11 @@ import type { WalDisk } from "../../ports/wal-disk.ts";
 const FOLDER = "spill";
 /** After a failed write, callers do without the disk for this long. */
 const RETRY_MS = 10_000;
+
+/** Removes all spill files. No ingester may be using the disk, not even for a query. */
+export async function removeSpillFiles(disk: WalDisk): Promise<void> {
+  if ((await disk.list("")).includes(FOLDER)) await disk.remove(FOLDER);
+}
 
 export class SpillFiles {
   /** The size of all files, including the retired ones. */
@@ -65,11 +70,6 @@ export class SpillFiles {
       await this.#disk.remove(file.path);
       if (this.#retired.delete(file)) this.#count(-file.size);
     }
-  }
-
-  /** Removes the files of the previous process, which needed them for queries until it exited. */
-  async removeLeftovers(): Promise<void> {
-    if ((await this.#disk.list("")).includes(FOLDER)) await this.#disk.remove(FOLDER);
   }
 
   #count(addedBytes: number): void {
