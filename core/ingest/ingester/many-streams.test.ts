@@ -1,4 +1,4 @@
-/** Tests flush order, batching and yielding with very many streams. */
+/** Tests flush order, batching, yielding and measuring with very many streams. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -53,7 +53,7 @@ async function setup(clock: SimClock, sink: ChunkSink, disk?: SimDisk) {
   const ingester = new Ingester({
     settings: { ...DEFAULT_INGESTER, chunkEncoding: "none" },
     schema: SIM_SCHEMA,
-    limits: { forTenant: () => DEFAULT_LIMITS },
+    limits: { forTenant: () => ({ ...DEFAULT_LIMITS, maxGlobalStreamsPerUser: 0 }) },
     codecs: portableCodecs,
     clock,
     logger: NOOP_LOGGER,
@@ -79,7 +79,7 @@ async function setup(clock: SimClock, sink: ChunkSink, disk?: SimDisk) {
     );
   };
   const countStreamsInMemory = () => ingester.find(SINGLE_TENANT)?.streamCount ?? 0;
-  return { lifecycle, push, countStreamsInMemory };
+  return { ingester, lifecycle, push, countStreamsInMemory };
 }
 
 const numberRange = (from: number, end: number) =>
@@ -168,4 +168,44 @@ test("checkpoints and flushes yield every few milliseconds", async () => {
     assert.ok(clock.yields >= 10, `${work}: ${clock.yields} turns`);
     assert.ok(clock.longestMs < 10, `${work}: ${clock.longestMs} ms without a turn`);
   }
+});
+
+test("routine measurements of memory become rarer as the streams increase", async () => {
+  const clock = new SimClock();
+  const { ingester, push } = await setup(clock, {
+    put: async () => {},
+    uploadIndex: async () => {},
+  });
+  const { memory } = ingester;
+  const measure = memory.measure.bind(memory);
+  let measurements = 0;
+  memory.measure = () => {
+    measurements++;
+    return measure();
+  };
+  const countMeasurements = async (work: () => unknown) => {
+    const before = measurements;
+    await work();
+    return measurements - before;
+  };
+  const sweepAndCheck = async () => {
+    memory.refresh();
+    await memory.check();
+  };
+
+  await push(numberRange(0, STREAMS));
+  await sweepAndCheck();
+  assert.equal(await countMeasurements(sweepAndCheck), 2);
+
+  await push(numberRange(STREAMS, 3 * STREAMS));
+  await memory.relieve();
+  assert.equal(await countMeasurements(sweepAndCheck), 0);
+  await clock.advance(2500);
+  assert.equal(await countMeasurements(sweepAndCheck), 0);
+  await clock.advance(1000);
+  assert.equal(await countMeasurements(sweepAndCheck), 2);
+
+  // A disk that is short of space does not wait for the interval.
+  memory.reclaimSoon();
+  assert.equal(await countMeasurements(() => memory.check()), 1);
 });
