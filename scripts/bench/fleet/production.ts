@@ -1,7 +1,8 @@
 /**
  * Measures a server, or the reference roles, under the pushes of a Kubernetes cluster (the
  * "production" workload). It loads the last minutes faster than real time, and then opens a dashboard
- * while pushes go on. Every line is counted three times: then, after a crash, and after a flush.
+ * while pushes go on. Every line is counted three times: then, after a crash, and after a flush of
+ * everything, during which the dashboard refreshes again.
  */
 import { join } from "node:path";
 import { mergeSettings } from "../../../cmd/testing/member-settings.ts";
@@ -132,7 +133,11 @@ class ProductionRun {
 
   async measure(): Promise<void> {
     await this.#load();
-    await this.#runDashboard();
+    this.#report("opening the dashboard");
+    const { roundsMs, pushP99Ms } = await this.#runDashboard((rounds) => rounds <= REFRESHES);
+    this.rows["dashboard opening ms"] = roundsMs[0]!;
+    this.rows["dashboard refresh ms"] = mean(roundsMs.slice(1));
+    this.rows["push p99 ms"] = pushP99Ms;
     await Bun.sleep(SETTLE_MS);
     await this.#sendAdHocQueries();
     await this.#countLines("ledger ms");
@@ -142,9 +147,20 @@ class ProductionRun {
     const restarted = await this.#time(() => restart(processes.has("all") ? "all" : "ingester-0"));
     this.rows["restart after a kill, s"] = restarted.ms / 1000;
     await this.#countLines("ledger after the kill, ms");
-    this.#report("flushing");
-    this.rows["flush, s"] = (await this.#time(() => this.#flush())).ms / 1000;
+    await this.#flushUnderDashboard();
     await this.#countLines("ledger after the flush, ms");
+  }
+
+  async #flushUnderDashboard(): Promise<void> {
+    this.#report("flushing");
+    let isFlushing = true;
+    const flushed = this.#time(() => this.#flush()).finally(() => {
+      isFlushing = false;
+    });
+    const [flush, dashboard] = await Promise.all([flushed, this.#runDashboard(() => isFlushing)]);
+    this.rows["flush, s"] = flush.ms / 1000;
+    this.rows["flush: dashboard ms"] = mean(dashboard.roundsMs);
+    this.rows["flush: push p99 ms"] = dashboard.pushP99Ms;
   }
 
   /** The kernel kills a container by its anonymous memory, since it can drop mapped files. */
@@ -212,12 +228,13 @@ class ProductionRun {
     return latencies;
   }
 
-  async #runDashboard(): Promise<void> {
-    this.#report("opening the dashboard");
+  /** Loads all panels repeatedly, under pushes at the real pace. */
+  async #runDashboard(goesOn: (rounds: number) => boolean) {
     const roundsMs: number[] = [];
-    const pushing = this.#push(1, 1, () => roundsMs.length <= REFRESHES);
+    let isOpen = true;
+    const pushing = this.#push(1, 1, () => isOpen);
     pushing.catch(() => {});
-    while (roundsMs.length <= REFRESHES) {
+    while (goesOn(roundsMs.length)) {
       if (roundsMs.length > 0) await Bun.sleep(Math.max(0, REFRESH_INTERVAL_MS - roundsMs.at(-1)!));
       const open = () => Promise.allSettled(this.#plan.panels.map((panel) => this.#send(panel)));
       const { ms, value } = await this.#time(open);
@@ -225,9 +242,8 @@ class ProductionRun {
         if (result.status === "rejected") this.problems.push(String(result.reason));
       roundsMs.push(ms);
     }
-    this.rows["dashboard opening ms"] = roundsMs[0]!;
-    this.rows["dashboard refresh ms"] = mean(roundsMs.slice(1));
-    this.rows["push p99 ms"] = quantile(await pushing, 0.99);
+    isOpen = false;
+    return { roundsMs, pushP99Ms: quantile(await pushing, 0.99) };
   }
 
   async #sendAdHocQueries(): Promise<void> {
