@@ -32,6 +32,10 @@ const LARGE_CHECKPOINT_BYTES = 32 << 20;
 const MAX_POSTPONED_BYTES = 128 << 20;
 const MAX_SKIPPED_PERIODS = 5;
 
+/** The records that are being read at once may have this many parts, or bytes. A larger one is alone. */
+const MAX_READ_AHEAD_PARTS = 128;
+const MAX_READ_AHEAD_BYTES = 2 << 20;
+
 /** Skips the periodic checkpoints that would copy much to shorten the WAL by little. */
 export class CheckpointSchedule {
   readonly #measureWal: () => Promise<number>;
@@ -91,13 +95,26 @@ export async function checkpoint(
   return written;
 }
 
+/**
+ * Reads the spilled parts of several streams at once. In a busy process each read takes several turns
+ * of the event loop, and the WAL grows for as long as the checkpoint takes.
+ */
 async function* iterateSeries(
   ingester: Ingester,
   counts: { records: number },
 ): AsyncGenerator<CheckpointSeries> {
   const pacer = new Pacer(ingester.deps.clock, undefined, "flush");
+  const reading: { record: Promise<CheckpointSeries>; share: number }[] = [];
+  let usedShare = 0;
   for (const instance of ingester.instances()) {
     for (const stream of instance.streams()) {
+      const share = measureReadAheadShare(stream);
+      usedShare += share;
+      while (usedShare > 1 && reading.length > 0) {
+        const oldest = reading.shift()!;
+        usedShare -= oldest.share;
+        yield await oldest.record;
+      }
       // Waits for background compression. Entries that arrive meanwhile are included in the record.
       while (stream.chunks.some(({ builder }) => !builder.isSettled)) {
         for (const { builder } of stream.chunks) await builder.settle();
@@ -105,10 +122,25 @@ async function* iterateSeries(
       if (!fitsInRecord(stream, ingester))
         throw new Unavailable(`too many chunks of ${stream.labelText} wait for the object store`);
       counts.records++;
-      yield await seriesRecord(instance, stream, ingester.deps.clock);
+      const record = seriesRecord(instance, stream, ingester.deps.clock);
+      // A failure is thrown when the record's turn comes.
+      record.catch(() => {});
+      reading.push({ record, share });
       await pacer.step();
     }
   }
+  for (const { record } of reading) yield await record;
+}
+
+function measureReadAheadShare({ chunks }: Stream): number {
+  let parts = 0;
+  let bytes = 0;
+  for (const { indexed, builder } of chunks) {
+    if (indexed) continue;
+    parts += builder.parts?.list.length ?? 0;
+    bytes += builder.compressedSize;
+  }
+  return Math.max(Math.max(1, parts) / MAX_READ_AHEAD_PARTS, bytes / MAX_READ_AHEAD_BYTES);
 }
 
 /**
