@@ -8,6 +8,7 @@
  */
 
 import { crc32c } from "../../lib/bytes/crc32c.ts";
+import { mapWithLookahead } from "../../lib/concurrency/lookahead.ts";
 import {
   FRAGMENT,
   FRAGMENT_FLAGS,
@@ -17,8 +18,9 @@ import {
   PAGE_SIZE,
 } from "./layout.ts";
 
-/** The bytes held in memory at a time, besides the record being assembled. */
+/** The bytes that are read at a time. The disk reads further windows while one is decoded. */
 const WINDOW_SIZE = 32 * PAGE_SIZE;
+const READ_AHEAD_WINDOWS = 2;
 
 /**
  * Recovering a damaged fragment's size from its checksum is slow, so it is tried at most this often
@@ -57,9 +59,12 @@ export async function readSegment(
 ): Promise<void> {
   const input = source instanceof Uint8Array ? createMemorySource(source) : source;
   const reader = new PageReader(input.size, visitor);
-  for (let offset = 0; offset < input.size; offset += WINDOW_SIZE) {
+  const windows = Math.ceil(input.size / WINDOW_SIZE);
+  const offsets = Array.from({ length: windows }, (_, index) => index * WINDOW_SIZE);
+  const read = async (offset: number) =>
+    await input.read(offset, Math.min(WINDOW_SIZE, input.size - offset));
+  for await (const [offset, bytes] of mapWithLookahead(offsets, READ_AHEAD_WINDOWS, read)) {
     signal?.throwIfAborted();
-    const bytes = await input.read(offset, Math.min(WINDOW_SIZE, input.size - offset));
     const window = padToPages(bytes);
     for (let page = 0; page < window.length; page += PAGE_SIZE) {
       for (const record of reader.readPage(window, page, offset)) {
