@@ -1,7 +1,9 @@
 /** Tests that a server that cannot start names the responsible setting and exits. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { readdir, writeFile } from "node:fs/promises";
+import { once } from "node:events";
+import { mkdir, readdir, writeFile } from "node:fs/promises";
+import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
@@ -15,6 +17,24 @@ schema_config:
 const ANY_PORT = "-server.http-listen-port=0";
 
 const nowNs = () => BigInt(Date.now()) * 1_000_000n;
+
+test("a server that cannot listen leaves the spill files, which may be another process's", async () => {
+  await inFolder(async (cwd) => {
+    const spill = join(cwd, "lokits-data/wal/spill");
+    await mkdir(spill, { recursive: true });
+    await writeFile(join(spill, "0.tmp"), "lines");
+    const other = createServer().listen(0, "127.0.0.1");
+    try {
+      await once(other, "listening");
+      const { port } = other.address() as AddressInfo;
+      const address = ["-server.http-listen-address=127.0.0.1", `-server.http-listen-port=${port}`];
+      assert.equal((await lokits(["serve", ...address], { cwd })).code, 1);
+      assert.deepEqual(await readdir(spill), ["0.tmp"]);
+    } finally {
+      other.close();
+    }
+  });
+});
 
 test("a second server on the same WAL fails to start, and the first keeps running", async () => {
   await inFolder(async (cwd) => {

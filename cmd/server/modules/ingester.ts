@@ -49,10 +49,13 @@ export function ingesterModules(context: ModuleContext, ingester: IngesterRole):
       settings.ingester.wal.enabled ? lockWalFolder(settings.walDir, logger) : undefined,
     close: async (unlock) => {
       if (unlock === undefined) return;
-      // The disk may never be used again, and no delete request would then reach this text.
-      await removeSpillFiles(new LocalWalDisk(settings.walDir)).catch((err) =>
-        logger.log("warn", "failed to remove spill/ from the WAL directory", { err }),
-      );
+      // The disk may never be used again, and no delete request would then reach this text. After a
+      // failed start on a disk without locks, the files may be those of another process.
+      if (ingester.lifecycle.phase.name === "stopped") {
+        await removeSpillFiles(new LocalWalDisk(settings.walDir)).catch((err) =>
+          logger.log("warn", "failed to remove spill/ from the WAL directory", { err }),
+        );
+      }
       unlock();
     },
   });
