@@ -15,6 +15,8 @@ export interface Broadcast {
   readonly entryIds?: ReadonlySet<string>;
   /** The encoded message, including its type byte. */
   readonly bytes: Uint8Array;
+  /** Also sends it to every live member at once. Gossip alone misses one now and then. */
+  readonly isUrgent?: boolean;
 }
 
 interface QueuedBroadcast extends Broadcast {

@@ -80,8 +80,8 @@ export class KeyValueStore implements GossipApplication {
   }
 
   /** Merges and broadcasts a local change. Returns whether the value changed. */
-  put<T>(key: string, codec: GossipCodec<T>, change: T): boolean {
-    return this.#merge(key, codec as GossipCodec<unknown>, change);
+  put<T>(key: string, codec: GossipCodec<T>, change: T, { isUrgent = false } = {}): boolean {
+    return this.#merge(key, codec as GossipCodec<unknown>, change, { isUrgent });
   }
 
   /** Calls back with the key of each changed value. Returns an unsubscribe function. */
@@ -125,7 +125,7 @@ export class KeyValueStore implements GossipApplication {
       const { key, value, codec: id } = decodePair(bytes);
       const codec = this.#codecs.get(id);
       if (codec === undefined || key === "") return;
-      this.#merge(key, codec, codec.decode(value), bytes);
+      this.#merge(key, codec, codec.decode(value), { received: bytes });
     } catch (err) {
       this.#logger.log("warn", "failed to decode a memberlist value", { err });
     }
@@ -139,7 +139,7 @@ export class KeyValueStore implements GossipApplication {
     key: string,
     codec: GossipCodec<unknown>,
     incoming: unknown,
-    received?: Uint8Array,
+    { received, isUrgent = false }: { received?: Uint8Array; isUrgent?: boolean },
   ): boolean {
     const current = this.#entries.get(key);
     if (current !== undefined && current.codec !== codec) return false;
@@ -153,7 +153,7 @@ export class KeyValueStore implements GossipApplication {
     const bytes = new Uint8Array(1 + pair.length);
     bytes[0] = MESSAGE_TYPE.user;
     bytes.set(pair, 1);
-    this.#broadcast({ subject: key, entryIds, bytes });
+    this.#broadcast({ subject: key, entryIds, bytes, isUrgent });
     for (const changed of [...this.#watchers]) changed(key);
     return true;
   }

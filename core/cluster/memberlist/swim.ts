@@ -106,6 +106,7 @@ export function step(
         context.state.userBroadcasts,
         event.broadcast,
       );
+      if (event.broadcast.isUrgent) sendToAll(context, event.broadcast.bytes);
       break;
     case "meta": {
       const self = getSelf(state);
@@ -647,6 +648,14 @@ function sendTo(context: StepContext, to: PeerAddress, message: GossipMessage): 
     messages,
     crc: (node?.versions[MAX_PROTOCOL_INDEX] ?? 0) >= CRC_VERSION,
   });
+}
+
+function sendToAll({ state, effects }: StepContext, message: Uint8Array): void {
+  for (const node of state.nodes.values()) {
+    if (node.name === state.self || !isLive(node)) continue;
+    const crc = node.versions[MAX_PROTOCOL_INDEX] >= CRC_VERSION;
+    effects.push({ kind: "send", to: node.address, messages: [message], crc });
+  }
 }
 
 /**

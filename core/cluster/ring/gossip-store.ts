@@ -73,7 +73,10 @@ export class GossipRingStore implements RingStore {
       const heartbeatSeconds = Math.max(nowSeconds, instance.heartbeatSeconds);
       delta.set(id, { ...instance, state: "LEFT", tokens: [], heartbeatSeconds });
     }
-    this.#store.put(key, this.#codec, delta);
+    // The next heartbeat repeats any other change. A member that misses a tombstone keeps calling
+    // the removed instance until its next full state exchange.
+    const isUrgent = [...delta.values()].some(({ state }) => state === "LEFT");
+    this.#store.put(key, this.#codec, delta, { isUrgent });
   }
 
   watch(key: string, changed: () => void): () => void {

@@ -1,0 +1,43 @@
+/** Tests how the changes of a gossiped ring reach the other members. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { KeyValueStore } from "../memberlist/key-value-store.ts";
+import { LOKI_GOSSIP_SETTINGS } from "../memberlist/settings.ts";
+import { memberAddress, SimCluster } from "../memberlist/testing/sim-cluster.ts";
+import { GossipRingStore, ringCodec } from "./gossip-store.ts";
+
+const MEMBERS = 20;
+
+test("a removal is sent to every member, and a heartbeat only to a few", async () => {
+  const cluster = new SimCluster(LOKI_GOSSIP_SETTINGS);
+  const sender = cluster.add(0);
+  for (let number = 1; number < MEMBERS; number++) cluster.sync(cluster.add(number), sender);
+  const clock = new SimClock();
+  const codec = ringCodec(clock, 300_000);
+  const store = new KeyValueStore([codec], NOOP_LOGGER);
+  store.setBroadcaster((broadcast) => cluster.broadcast(sender, broadcast));
+  const rings = new GossipRingStore(store, codec, clock);
+  // The simulated members pass nothing on, so this counts those that the sender has reached.
+  const countReached = () => {
+    cluster.run(2000);
+    const received = Array.from(cluster.effects.values(), (effects) => effects.splice(0));
+    return received.filter((effects) => effects.some(({ kind }) => kind === "user")).length;
+  };
+  const instance = {
+    id: "ingester-0",
+    address: memberAddress(0),
+    zone: "",
+    state: "ACTIVE",
+    tokens: [1],
+    heartbeatSeconds: 1,
+    registeredSeconds: 1,
+  } as const;
+
+  await rings.update("ring", () => new Map([[instance.id, instance]]));
+  const reached = countReached();
+  assert.ok(reached > 0 && reached < MEMBERS / 2, `${reached} members`);
+  await rings.update("ring", () => new Map());
+  assert.equal(countReached(), MEMBERS - 1);
+});
