@@ -20,7 +20,7 @@ import { HeadBlock } from "./head.ts";
 import { MAX_BLOCK_ROWS, MAX_BLOCKS_WITHOUT_TARGET_SIZE } from "./layout.ts";
 import { computeTimeBounds, groupOverlappingBlocks, mergeBlocks } from "./merge.ts";
 import { metadataBytes } from "./metadata-bytes.ts";
-import { MAX_SMALL_APPEND_ROWS, SmallHead } from "./small-head.ts";
+import { SmallHead } from "./small-head.ts";
 import { SymbolTable } from "./symbol-table.ts";
 
 export interface ChunkOptions extends BlockFormat {
@@ -178,7 +178,7 @@ export class ChunkBuilder {
     // Fast path: a head block never reverts to a small head.
     if (previousHead instanceof HeadBlock) return previousHead.append(rows, row);
     const symbols = rows.metadata === undefined ? this.#symbols : this.#ensureSymbols();
-    if (end - row <= MAX_SMALL_APPEND_ROWS && previousHead.tryAppend(rows, row, symbols))
+    if (previousHead.hasRoomFor(end - row) && previousHead.tryAppend(rows, row, symbols))
       return "appended";
     const headFormat = { format: this.#options.format, symbols: this.#ensureSymbols() };
     const head = previousHead.toHeadBlock(headFormat.symbols);

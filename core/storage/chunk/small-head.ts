@@ -21,8 +21,8 @@ import type { SymbolTable } from "./symbol-table.ts";
 /** Above these limits a HeadBlock is used. */
 const MAX_ROWS = 96;
 const MAX_SIZE = 16 << 10;
-/** Rows that arrive in larger batches are appended faster to a HeadBlock. */
-export const MAX_SMALL_APPEND_ROWS = 4;
+/** After a row that is out of order, only a head of up to this many rows becomes small again. */
+const MAX_CONVERTED_ROWS = 4;
 const GROWTH_FACTOR = 1.5;
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
@@ -59,7 +59,7 @@ export class SmallHead {
     { format, symbols }: { readonly format: WrittenFormat; readonly symbols: SymbolTable },
     upcomingRows: number,
   ): SmallHead | HeadBlock {
-    if (head.rows + upcomingRows > MAX_SMALL_APPEND_ROWS || head.size > MAX_SIZE) return head;
+    if (head.rows + upcomingRows > MAX_CONVERTED_ROWS || head.size > MAX_SIZE) return head;
     const small = new SmallHead(format, symbols);
     const bounds = toLanes(BigInt64Array.of(head.minTime, head.maxTime));
     small.rows = head.rows;
@@ -83,6 +83,10 @@ export class SmallHead {
 
   get memoryBytes(): number {
     return this.#buffer.length;
+  }
+
+  hasRoomFor(rows: number): boolean {
+    return this.rows + rows <= MAX_ROWS;
   }
 
   /**
@@ -117,7 +121,7 @@ export class SmallHead {
     const capacity = this.#buffer.length;
     if (length > capacity)
       this.#buffer = growArray(this.#buffer, Math.max(length, Math.ceil(GROWTH_FACTOR * capacity)));
-    this.#buffer.set(scratch.view(), this.#length);
+    scratch.copyTo(this.#buffer, this.#length);
     this.#length = length;
     if (symbols !== this.#symbols) this.#symbols = symbols;
     this.#maxLow = low | 0;

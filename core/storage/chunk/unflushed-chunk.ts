@@ -14,7 +14,7 @@ import { ChunkBuilder, type ChunkOptions, type MaybeYield } from "./builder.ts";
 import { type ChunkCheckpoint, encodeEmptyHead } from "./checkpoint.ts";
 import { ChunkPart, PartList } from "./chunk-part.ts";
 import { readTable } from "./decode.ts";
-import { MAX_BLOCKS_WITHOUT_TARGET_SIZE } from "./layout.ts";
+import { MAX_BLOCK_ROWS, MAX_BLOCKS_WITHOUT_TARGET_SIZE } from "./layout.ts";
 import { computeTimeBounds } from "./merge.ts";
 import type { SmallHead } from "./small-head.ts";
 
@@ -339,8 +339,9 @@ export class UnflushedChunk {
         bytes += handles[next]!.bytes;
         reads.push(handles[next]!.read());
       }
+      // Announcing many rows skips the compact head, which would only be converted again.
       for (const block of await Promise.all(reads))
-        for (let row = 0; row < block.rows; row++) builder.append(block, row);
+        for (let row = 0; row < block.rows; row++) builder.append(block, row, MAX_BLOCK_ROWS + row);
       await maybeYield?.();
     }
     return builder;
