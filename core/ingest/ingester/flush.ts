@@ -43,6 +43,11 @@ import type { MemChunk } from "./stream.ts";
 const MAX_IN_FLIGHT_BYTES = 8 << 20;
 /** The flusher yields to the event loop before it encodes a chunk of at least this size. */
 const YIELD_BYTES = 256 << 10;
+/**
+ * Between the release of a chunk and its stored segment, queries must scan its text, which slows the
+ * builder further. The wait must be shorter than the time for which processed deletes stay filters.
+ */
+const MAX_SEGMENT_WAIT_MS = 60_000;
 
 export interface FlushOptions {
   /** Flushes every chunk, due or not. */
@@ -183,8 +188,10 @@ export class Flusher {
     let uploaded = false;
     let hasAdopted = false;
     let hasReleased = false;
+    const awaitsSegments = !isForced && !isUrgent;
     const releaseExpired = async () => {
-      if (await this.#retained.release({ pacer, onEmptyStream })) hasReleased = true;
+      if (await this.#retained.release({ pacer, onEmptyStream, awaitsSegments }))
+        hasReleased = true;
     };
     const upload = async () => {
       try {
@@ -442,7 +449,8 @@ async function putChunk(
   const encodeMs = clock.ticksMs() - startMs;
   // Passing on the rows of the live index saves parsing their lines again.
   const parsed = await extractLines(chunk.coverage?.runs ?? [], () => pacer.step());
-  await sink.put({ tenant, labels, fingerprint, ref, object, parsed });
+  chunk.segment ??= { isQueued: false };
+  await sink.put({ tenant, labels, fingerprint, ref, object, parsed, segment: chunk.segment });
   const bytes = object.length;
   release(object);
   return { ref, bytes, encodeMs, builder };
@@ -450,6 +458,8 @@ async function putChunk(
 
 export interface ReleaseOptions {
   readonly pacer: Pacer;
+  /** Whether a chunk in the in-memory index may stay until its stored segment is written. */
+  readonly awaitsSegments: boolean;
   /** Called for each stream that has no chunk left. */
   onEmptyStream(stream: StreamChunk): void;
 }
@@ -477,10 +487,14 @@ class RetainedChunks {
   }
 
   /** Releases the expired chunks, and returns whether there were any. Calls must not overlap. */
-  async release({ pacer, onEmptyStream }: ReleaseOptions): Promise<boolean> {
+  async release({ pacer, onEmptyStream, awaitsSegments }: ReleaseOptions): Promise<boolean> {
     const nowMs = this.#deps.clock.ticksMs();
-    const expired = this.#chunks.filter(({ chunk }) => chunk.expiresMs! <= nowMs);
-    this.#chunks = this.#chunks.filter(({ chunk }) => chunk.expiresMs! > nowMs);
+    const isExpired = ({ chunk: { expiresMs, segment, coverage } }: StreamChunk) => {
+      const waits = awaitsSegments && segment?.isQueued && coverage?.runs.length;
+      return expiresMs! + (waits ? MAX_SEGMENT_WAIT_MS : 0) <= nowMs;
+    };
+    const expired = this.#chunks.filter(isExpired);
+    this.#chunks = this.#chunks.filter((retained) => !isExpired(retained));
     let bytes = 0;
     for (const retained of expired) {
       const { stream, chunk } = retained;

@@ -18,6 +18,7 @@ import {
 } from "../../storage/chunk/deduplicate.ts";
 import { packRow, unpackLines, unpackPairs } from "../../storage/chunk/packed-rows.ts";
 import type { UnflushedChunk } from "../../storage/chunk/unflushed-chunk.ts";
+import type { SegmentState } from "../../storage/store/sink.ts";
 import type { CheckpointSeries } from "../../storage/wal/checkpoint-record.ts";
 import type { ChunkCoverage } from "./chunk-coverage.ts";
 import type { ChunkDigests } from "./chunk-digests.ts";
@@ -122,7 +123,7 @@ export class Stream implements StreamId {
     const capacity = this.#lastEntry.length;
     if (size > capacity || 4 * size < capacity)
       this.#lastEntry = new Uint8Array(size + (size >> 3));
-    this.#lastEntry.set(scratch.view());
+    scratch.copyTo(this.#lastEntry, 0);
     this.#lastLow = scratch.readU32le(0);
   }
 
@@ -191,6 +192,7 @@ export interface MemChunk {
   flushedMs: number | undefined;
   /** The chunk's reference in the store, set when it is uploaded. */
   storedAs?: ChunkRef;
+  segment?: SegmentState;
   /**
    * Whether uploaded index files list its lines, except those in `rest`. Only then may it leave
    * memory and the WAL.

@@ -26,6 +26,13 @@ export interface StoredChunk extends IndexEntry {
   readonly object: Uint8Array;
   /** The leading lines of the chunk, if an ingester has already parsed them. */
   readonly parsed?: readonly ParsedLines[] | undefined;
+  /** The sink keeps it up to date. */
+  readonly segment?: SegmentState | undefined;
+}
+
+export interface SegmentState {
+  /** Whether the chunk's index segment is being built, or waits for its turn. */
+  isQueued: boolean;
 }
 
 export interface ChunkSink {

@@ -13,7 +13,7 @@ import {
 import { waitAtMost } from "../../../lib/concurrency/timeout.ts";
 import { chunkInObject } from "../../chunk/object.ts";
 import { parsedLinesBytes } from "../../segment/line-parser.ts";
-import type { StoredChunk } from "../sink.ts";
+import type { SegmentState, StoredChunk } from "../sink.ts";
 import { type BuildContext, type SourceChunk, type StartBuild, writeSegments } from "./build.ts";
 import { chunkId, type Partition, partitionDay, partitionPrefix } from "./keys.ts";
 
@@ -51,6 +51,7 @@ const PERIOD_MS = 15 * 60_000;
 
 interface Batch extends Partition {
   readonly chunks: Map<string, SourceChunk>;
+  readonly states: SegmentState[];
   /** The total size of the stored chunk objects. */
   bytes: number;
   /** The size of the chunk copies and parsed lines that are held in memory. */
@@ -96,7 +97,8 @@ export class SegmentWriter {
   }
 
   /** Queues a stored chunk for indexing. Its bytes are copied, so the caller may reuse them. */
-  async add({ tenant, fingerprint, ref, labels, object, parsed = [] }: StoredChunk): Promise<void> {
+  async add(chunk: StoredChunk): Promise<void> {
+    const { tenant, fingerprint, ref, labels, object, parsed = [], segment } = chunk;
     if (!this.#options.inBackground) {
       if (this.#pendingChunks >= MAX_PENDING_CHUNKS) await this.drain();
       else if (this.#buffer.usedBytes + object.length > BUFFER_BYTES) await this.#queue;
@@ -107,9 +109,10 @@ export class SegmentWriter {
     }
     const partition = { tenant, day: partitionDay(ref) };
     const prefix = partitionPrefix(partition);
-    const batch = this.#openBatches.get(prefix) ?? {
+    const batch: Batch = this.#openBatches.get(prefix) ?? {
       ...partition,
       chunks: new Map(),
+      states: [],
       bytes: 0,
       bufferedBytes: 0,
     };
@@ -122,6 +125,7 @@ export class SegmentWriter {
     const bufferedBytes = fits ? size : 0;
     this.#openBatches.set(prefix, batch);
     batch.chunks.set(id, { tenant, fingerprint, ref, labels, ...content });
+    if (segment !== undefined) batch.states.push(segment);
     batch.bytes += object.length;
     batch.bufferedBytes += bufferedBytes;
     this.#adjustPending(1, bufferedBytes);
@@ -170,6 +174,7 @@ export class SegmentWriter {
   #enqueue(batch: Batch): void {
     this.#openBatches.delete(partitionPrefix(batch));
     this.#queued.add(batch);
+    for (const state of batch.states) state.isQueued = true;
     this.#queue = this.#queue.then(() => this.#write(batch));
   }
 
@@ -187,6 +192,7 @@ export class SegmentWriter {
       else logger.log("warn", "failed to write index segment", { ...fields, err });
     } finally {
       this.#queued.delete(batch);
+      for (const state of batch.states) state.isQueued = false;
       this.#adjustPending(-batch.chunks.size, -batch.bufferedBytes);
     }
   }

@@ -1,0 +1,85 @@
+/** Tests that a flushed chunk stays in the in-memory index until its stored segment takes over. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { rowsToBlock } from "../../../fixtures/chunk/rows.ts";
+import { portableCodecs as codecs } from "../../lib/compress/codecs.ts";
+import { deferred } from "../../lib/concurrency/deferred.ts";
+import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { SIM_SCHEMA } from "../../sim/schema.ts";
+import { MemoryObjectStore } from "../../sim/store.ts";
+import { Bucket } from "../../storage/store/bucket.ts";
+import { type StartBuild, startInlineBuild } from "../../storage/store/segments/build.ts";
+import type { FlushOptions } from "./flush.ts";
+import { Ingester } from "./ingester.ts";
+import { DEFAULT_INGESTER } from "./settings.ts";
+
+/** Stores and indexes one chunk, whose segment is not finished until `built` settles. */
+async function flushWithStalledBuild() {
+  const clock = new SimClock();
+  const deps = { schema: SIM_SCHEMA, codecs, clock, logger: NOOP_LOGGER, meter: NOOP_METER };
+  const built = deferred<void>();
+  const startBuild: StartBuild = () => {
+    const build = startInlineBuild(codecs);
+    return { ...build, finish: () => built.promise.then(() => build.finish()) };
+  };
+  const bucket = new Bucket({
+    ...deps,
+    objects: new MemoryObjectStore(),
+    form: "plain",
+    indexPrefix: "index/",
+    uploader: "a",
+    segments: { startBuild, inBackground: true },
+  });
+  const ingester = new Ingester({
+    ...deps,
+    limits: { forTenant: () => DEFAULT_LIMITS },
+    settings: { ...DEFAULT_INGESTER, chunkEncoding: "snappy", chunkIdlePeriodMs: 1000 },
+    indexMemory: new MemoryBudget().holder("live_segments"),
+  });
+  const labels = createLabels({ app: "a" });
+  const rows = rowsToBlock([[clock.now(), "line"]]);
+  await ingester.push(SINGLE_TENANT, [{ labels, labelText: printLabels(labels), rows }]);
+  await clock.advance(61_000);
+  await ingester.liveIndex!.update();
+  const flusher = ingester.createFlusher(bucket);
+  const countChunksAfterSweep = async (options?: FlushOptions) => {
+    await flusher.sweep(options);
+    return [...ingester.instances().chunks()].length;
+  };
+  assert.equal(await countChunksAfterSweep({ uploadIndex: true }), 1);
+  assert.ok([...ingester.instances().chunks()][0]!.indexed);
+  await clock.advance(30_000);
+  assert.equal(await countChunksAfterSweep(), 1);
+  return { clock, bucket, ingester, built, countChunksAfterSweep };
+}
+
+test("a flushed chunk is released once its segment is written, or has failed", async () => {
+  for (const fails of [false, true]) {
+    const { bucket, built, countChunksAfterSweep } = await flushWithStalledBuild();
+    if (fails) built.reject(new Error("the build has failed"));
+    else built.resolve();
+    await bucket.segmentWriter!.drain();
+    assert.equal(bucket.segmentWriter!.droppedChunks, Number(fails));
+    assert.equal(await countChunksAfterSweep(), 0);
+  }
+});
+
+test("it waits for a minute at most", async () => {
+  const { clock, countChunksAfterSweep } = await flushWithStalledBuild();
+  await clock.advance(30_000);
+  assert.equal(await countChunksAfterSweep(), 0);
+});
+
+test("it does not wait in a forced or urgent sweep, or after a delete request", async () => {
+  for (const options of [{ force: true }, { isUrgent: true }, undefined]) {
+    const { ingester, countChunksAfterSweep } = await flushWithStalledBuild();
+    if (options === undefined) ingester.purgeStoredLines(SINGLE_TENANT);
+    assert.equal(await countChunksAfterSweep(options), 0);
+  }
+});
