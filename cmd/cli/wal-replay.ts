@@ -149,12 +149,7 @@ async function storeWal(
   });
   const flusher = ingester.createFlusher(buckets);
   const recovery = ingester.createRecovery(flusher);
-  await replay(
-    disk,
-    (record) =>
-      tenant === undefined || record.tenant === tenant ? recovery.visit(record) : undefined,
-    { onDamage, expected },
-  );
+  await recovery.run(disk, { tenant, onDamage, expected });
   await flusher.sweep({ force: true });
   console.error(`${pluralize(recovery.counts.entries, "line")} stored in ${store}`);
 }

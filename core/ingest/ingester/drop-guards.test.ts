@@ -20,7 +20,6 @@ import { IDENTITY_PREFIX } from "../../storage/store/identity.ts";
 import { Buckets } from "../../storage/store/objects/buckets.ts";
 import { listKeys } from "../../storage/store/objects/list-keys.ts";
 import { IdentityFile } from "../../storage/wal/identity-file.ts";
-import { replay } from "../../storage/wal/replay.ts";
 import { WalWriter } from "../../storage/wal/writer.ts";
 import { checkpoint } from "./checkpoints.ts";
 import { Ingester } from "./ingester.ts";
@@ -105,7 +104,7 @@ async function createReplica({ period, objects = new MemoryObjectStore(), ...set
     async countReplayed(): Promise<number> {
       const next = new Ingester(deps);
       const recovery = next.createRecovery(next.createFlusher(buckets));
-      await replay(disk, (record) => recovery.visit(record));
+      await recovery.run(disk);
       return recovery.counts.entries;
     },
   };

@@ -154,13 +154,15 @@ export class Ingester implements Pusher {
     });
   }
 
-  /** Creates the visitor that replays WAL records into this ingester. */
+  /** Prepares the replay of a WAL into this ingester. */
   createRecovery(flusher: Flusher): Recovery {
     return new Recovery({
       ...this.deps,
       instances: this.#instances,
       chunkFactory: this.#chunkFactory,
       memory: this.memory,
+      // No push arrives during a replay.
+      bufferMemory: this.budget.holder("pushes"),
       flusher,
     });
   }

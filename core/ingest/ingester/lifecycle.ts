@@ -9,7 +9,6 @@ import type { WalDisk } from "../../ports/wal-disk.ts";
 import type { ChunkSink } from "../../storage/store/sink.ts";
 import { measureWalSize } from "../../storage/wal/disk-usage.ts";
 import type { IdentityFile } from "../../storage/wal/identity-file.ts";
-import { replay } from "../../storage/wal/replay.ts";
 import { WalWriter } from "../../storage/wal/writer.ts";
 import { CheckpointSchedule, checkpoint, isBacklogTooLarge } from "./checkpoints.ts";
 import type { Flusher, FlushProgress } from "./flush.ts";
@@ -258,7 +257,7 @@ export class IngesterLifecycle {
     meter.gauge("loki_ingester_wal_replay_active", 1);
     this.#phase = { name: "replaying", done: 0, total: 0 };
     const recovery = this.#ingester.createRecovery(this.flusher);
-    const report = await replay(disk, (record) => recovery.visit(record), {
+    const report = await recovery.run(disk, {
       expected: this.#identity?.value,
       onDamage: ({ segment, offset, kind, what }) =>
         logger.log("warn", "damage in the WAL", { segment, offset, kind, what }),
@@ -266,7 +265,6 @@ export class IngesterLifecycle {
         this.#phase = { name: "replaying", done, total };
       },
     });
-    await recovery.finish();
     const { corrupt, torn, holes, segments, records, bytes } = report;
     this.wasWalDamaged = corrupt > 0 || holes > 0;
     const { entries, duplicateGroups, orphanedGroups } = recovery.counts;

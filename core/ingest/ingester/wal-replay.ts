@@ -9,9 +9,10 @@
  * (`counter`), so groups that the checkpoint already contains are skipped.
  */
 
+import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
-import { countLineBytes, rangeOf } from "../../model/row-range.ts";
+import { countLineBytes } from "../../model/row-range.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import { nsToMs } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -19,9 +20,12 @@ import { toTicksMs } from "../../ports/clock.ts";
 import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
+import type { WalDisk } from "../../ports/wal-disk.ts";
 import { UnflushedChunk } from "../../storage/chunk/unflushed-chunk.ts";
 import type { CheckpointChunk, CheckpointSeries } from "../../storage/wal/checkpoint-record.ts";
-import type { EntriesRecord, SeriesRecord, WalRecord } from "../../storage/wal/record.ts";
+import type { EncodedEntries, ScannedRecord, SeriesRecord } from "../../storage/wal/record.ts";
+import { type ReplayOptions, type ReplayReport, replayScanned } from "../../storage/wal/replay.ts";
+import { type DecodedRows, ReplayBuffer } from "../../storage/wal/replay-buffer.ts";
 import { appendRows, lateWindow } from "./append.ts";
 import { ChunkDigests } from "./chunk-digests.ts";
 import type { ChunkFactory } from "./chunk-factory.ts";
@@ -31,6 +35,9 @@ import type { InstanceMap } from "./instance.ts";
 import type { IngesterSettings } from "./settings.ts";
 import type { MemChunk, Stream } from "./stream.ts";
 
+/** Records are sorted by stream in a buffer of this size, or this fraction of the memory for it. */
+const MAX_BUFFER_BYTES = 32 << 20;
+const BUFFER_FRACTION = 1 / 8;
 /** The replayed bytes between memory checks. */
 const MEMORY_CHECK_BYTES = 8 << 20;
 /**
@@ -57,6 +64,7 @@ interface RecoveryDeps {
   readonly instances: InstanceMap;
   readonly chunkFactory: ChunkFactory;
   readonly memory: ChunkMemory;
+  readonly bufferMemory: MemoryHolder;
   /** Stores the replayed chunks if spilling them does not free enough memory. */
   readonly flusher: Flusher;
   readonly settings: IngesterSettings;
@@ -71,6 +79,7 @@ export class Recovery {
   readonly #deps: RecoveryDeps;
   readonly #streamsByRef = new Map<Tenant, Map<bigint, Stream>>();
   readonly #seenSeries = new Set<Stream>();
+  readonly #buffer: ReplayBuffer<Stream>;
   #entries = 0;
   #duplicateGroups = 0;
   #orphanedGroups = 0;
@@ -78,31 +87,48 @@ export class Recovery {
 
   constructor(deps: RecoveryDeps) {
     this.#deps = deps;
+    const { bufferMemory, settings } = deps;
+    const limitBytes = Math.min(
+      bufferMemory.maxBytes,
+      settings.wal.replayMemoryCeiling || Infinity,
+    );
+    const maxBytes = Math.min(MAX_BUFFER_BYTES, BUFFER_FRACTION * limitBytes);
+    this.#buffer = new ReplayBuffer(maxBytes, bufferMemory.createReservation());
   }
 
-  /** Applies one WAL record. Throws Corrupt if it is invalid. */
-  visit(record: WalRecord): void | Promise<void> {
+  /** Replays a WAL, or only one tenant's records. Call it once. */
+  async run(
+    disk: WalDisk,
+    { tenant, ...options }: ReplayOptions & { readonly tenant?: string | undefined } = {},
+  ): Promise<ReplayReport> {
+    const visit = (record: ScannedRecord) =>
+      tenant === undefined || record.tenant === tenant ? this.#visit(record) : undefined;
+    try {
+      const report = await replayScanned(disk, visit, options);
+      await this.#appendBuffered();
+      const { memory, settings } = this.#deps;
+      const ceiling = settings.wal.replayMemoryCeiling;
+      if (ceiling > 0 && memory.holder.usedBytes > ceiling) await memory.relieve(ceiling);
+      return report;
+    } finally {
+      this.#buffer.close();
+    }
+  }
+
+  /** Throws Corrupt if the record is invalid. */
+  #visit(record: ScannedRecord): void | Promise<void> {
     switch (record.kind) {
       case "checkpoint": {
         const chunks = this.#replayCheckpoint(record);
         if (this.#deps.settings.isReplicated) return this.#restoreDigests(chunks);
-        break;
+        return this.#limitMemoryIfDue();
       }
       case "series":
-        this.#replaySeries(record);
-        break;
+        return this.#replaySeries(record);
       case "entries":
-        this.#replayEntries(record);
-        break;
+        if (this.#buffer.hasRoomFor(record)) return this.#bufferEntries(record);
+        return this.#appendBuffered().then(() => this.#bufferEntries(record));
     }
-    return this.#limitMemoryIfDue();
-  }
-
-  /** Applies the memory ceiling to the records since the last check. */
-  async finish(): Promise<void> {
-    const { memory, settings } = this.#deps;
-    const ceiling = settings.wal.replayMemoryCeiling;
-    if (ceiling > 0 && memory.holder.usedBytes > ceiling) await memory.relieve(ceiling);
   }
 
   #limitMemoryIfDue(): void | Promise<void> {
@@ -171,41 +197,55 @@ export class Recovery {
     }
   }
 
-  #replayEntries({ tenant, groups }: EntriesRecord): void {
-    const instance = this.#deps.instances.getOrCreate(requireTenant(tenant));
+  /** The streams' counters advance here, in the order of the log. */
+  #bufferEntries(record: EncodedEntries): void {
+    const instance = this.#deps.instances.getOrCreate(requireTenant(record.tenant));
     const refs = this.#streamsByRef.get(instance.tenant);
-    const nowMs = this.#deps.clock.ticksMs();
-    const window = lateWindow(this.#deps.settings);
-    this.#deps.memory.reserveRows(groups);
+    this.#buffer.addRecord(record);
     // A counter of 0 means that the record has none, so such a group is never a duplicate.
-    for (const group of groups) {
-      const { ref, counter } = group;
+    for (const { ref, counter, offset, rows } of record.groups) {
       const stream = refs?.get(ref);
       if (stream === undefined) {
         this.#orphanedGroups++;
       } else if (counter > 0 && counter <= stream.entryCount) {
         this.#duplicateGroups++;
       } else {
-        const chunkCount = stream.chunks.length;
-        // These rows were already accepted, so ordering and rate limits are turned off.
-        const appended = appendRows(stream, rangeOf(group), {
-          ordered: false,
-          pushRate: undefined,
-          nowMs,
-          window,
-          acceptsLate: true,
-          rate: undefined,
-          maxListedErrors: 0,
-          newChunk: this.#deps.chunkFactory,
-          settings: this.#deps.settings,
-        });
-        if (stream.chunks.length > chunkCount)
-          for (const chunk of stream.chunks) chunk.isReplayed = true;
-        this.#entries += appended.count;
-        this.#bytesSinceCheck += countLineBytes(group);
-        stream.entryCount = Math.max(stream.entryCount, counter);
+        this.#buffer.addGroup(stream, offset);
+        stream.entryCount = counter > 0 ? counter : stream.entryCount + rows;
         instance.raiseCounter(stream.entryCount);
       }
+    }
+  }
+
+  async #appendBuffered(): Promise<void> {
+    for (const batch of this.#buffer.drain()) {
+      this.#append(batch);
+      await this.#limitMemoryIfDue();
+    }
+  }
+
+  #append(batch: readonly DecodedRows<Stream>[]): void {
+    const { clock, settings, memory, chunkFactory } = this.#deps;
+    // These rows were already accepted, so ordering and rate limits are turned off.
+    const context = {
+      nowMs: clock.ticksMs(),
+      window: lateWindow(settings),
+      acceptsLate: true,
+      ordered: false,
+      pushRate: undefined,
+      rate: undefined,
+      maxListedErrors: 0,
+      newChunk: chunkFactory,
+      settings,
+    };
+    memory.reserveRows(batch.map(({ rows }) => rows));
+    for (const { stream, rows } of batch) {
+      const { entryCount, chunks } = stream;
+      const chunkCount = chunks.length;
+      this.#entries += appendRows(stream, rows, context).count;
+      stream.entryCount = entryCount;
+      if (chunks.length > chunkCount) for (const chunk of chunks) chunk.isReplayed = true;
+      this.#bytesSinceCheck += countLineBytes(rows);
     }
   }
 

@@ -8,14 +8,14 @@
  * indexes into `symbols`.
  */
 import { getViews } from "../../lib/bytes/block-views.ts";
-import { growArray } from "../../lib/bytes/copy.ts";
-import type { ByteCursor } from "../../lib/bytes/cursor.ts";
-import { sharedTextCache } from "../../lib/bytes/text-cache.ts";
-import type { ByteWriter } from "../../lib/bytes/writer.ts";
+import { growArray, toDataView } from "../../lib/bytes/copy.ts";
+import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import type { RowRange } from "../../model/row-range.ts";
+import { decodeSymbols } from "../chunk/symbols.ts";
 
 /** Writes the streams of one record. */
 export class RowWriter {
@@ -106,52 +106,83 @@ class MetadataWriter {
   }
 }
 
-const INITIAL_ROWS = 128;
+/** What the rows of one record have in common. */
+export interface RowEncoding {
+  readonly baseLow: number;
+  readonly baseHigh: number;
+  readonly hasMetadata: boolean;
+}
 
-/** Reads the streams of one record into one batch, whose lines point into the cursor's bytes. */
+export function createRowEncoding(base: bigint, options: { metadata: boolean }): RowEncoding {
+  const [baseLow, baseHigh] = splitInt64(base);
+  return { baseLow, baseHigh, hasMetadata: options.metadata };
+}
+
+const SKIPPED_TIME = new Uint32Array(2);
+
+/** Skips one stream's rows and returns their count. Throws Corrupt unless they can be read. */
+export function skipRows(cursor: ByteCursor, { hasMetadata }: RowEncoding): number {
+  const count = cursor.uvarint();
+  // A row takes at least two bytes.
+  if (count > cursor.remaining / 2)
+    throw new Corrupt(`${count} entries in ${cursor.remaining} bytes`);
+  for (let row = 0; row < count; row++) {
+    cursor.varint64Into(SKIPPED_TIME, 0);
+    cursor.skip(cursor.uvarint());
+    if (!hasMetadata) continue;
+    for (let left = 2 * cursor.uvarint(); left > 0; left--) cursor.skip(cursor.uvarint());
+  }
+  return count;
+}
+
+const INITIAL_ROWS = 128;
+/** This many of a row's names and values are compared with those of the previous row. */
+const COMPARED_SYMBOLS = 64;
+
+/** Reads the rows of several streams into one batch, whose lines point into the given bytes. */
 export class RowReader {
-  /** The number of rows so far. */
+  /** The number of rows so far, and their encoded size. */
   rows = 0;
+  bytes = 0;
   readonly #cursor: ByteCursor;
-  readonly #baseLow: number;
-  readonly #baseHigh: number;
-  readonly #hasMetadata: boolean;
+  readonly #view: DataView;
   #timeWords = new Uint32Array(2 * INITIAL_ROWS);
   #starts = new Uint32Array(INITIAL_ROWS);
   #ends = new Uint32Array(INITIAL_ROWS);
   #pairStarts = new Uint32Array(INITIAL_ROWS + 1);
-  readonly #symbols = new Map<string, number>();
-  readonly #pairs: number[] = [];
+  #pairs = new Uint32Array(2 * INITIAL_ROWS);
+  /** Most symbols are unique IDs. They are decoded together, and may contain duplicates. */
+  readonly #symbols = new ByteWriter();
+  readonly #symbolSizes: number[] = [];
+  /** For each position in a row, the offset of the latest symbol there, and its index plus one. */
+  readonly #previous = new Uint32Array(2 * COMPARED_SYMBOLS);
 
-  constructor(cursor: ByteCursor, base: bigint, options: { metadata: boolean }) {
-    this.#cursor = cursor;
-    [this.#baseLow, this.#baseHigh] = splitInt64(base);
-    this.#hasMetadata = options.metadata;
+  constructor(bytes: Uint8Array) {
+    this.#cursor = new ByteCursor(bytes);
+    this.#view = toDataView(bytes);
   }
 
-  /** Reads one stream's row count and rows. */
-  read(): void {
+  /** Reads the row count and the rows at an offset from which `skipRows` has succeeded. */
+  read(offset: number, { baseLow, baseHigh, hasMetadata }: RowEncoding): void {
     const cursor = this.#cursor;
-    const count = cursor.uvarint();
-    // A row takes at least two bytes. Checking first keeps a corrupt count from allocating memory.
-    if (count > cursor.remaining / 2)
-      throw new Corrupt(`${count} entries in ${cursor.remaining} bytes`);
-    const end = this.rows + count;
-    if (end > this.#starts.length) this.#grow(Math.max(end, 2 * this.#starts.length));
+    cursor.offset = offset;
+    const end = this.rows + cursor.uvarint();
+    if (end > this.#starts.length) this.#grow(Math.max(end, 4 * this.#starts.length));
     const timeWords = this.#timeWords;
     for (let row = this.rows; row < end; row++) {
       cursor.varint64Into(timeWords, row);
-      const low = timeWords[2 * row]! + this.#baseLow;
+      const low = timeWords[2 * row]! + baseLow;
       timeWords[2 * row] = low;
       const carry = low > 0xffffffff ? 1 : 0;
-      timeWords[2 * row + 1] = timeWords[2 * row + 1]! + this.#baseHigh + carry;
+      timeWords[2 * row + 1] = timeWords[2 * row + 1]! + baseHigh + carry;
       const size = cursor.uvarint();
       this.#starts[row] = cursor.offset;
       cursor.skip(size);
       this.#ends[row] = cursor.offset;
-      if (this.#hasMetadata) this.#readPairs(cursor, row);
+      this.#readPairs(row, hasMetadata ? cursor.uvarint() : 0);
     }
     this.rows = end;
+    this.bytes += cursor.offset - offset;
   }
 
   take(): Block {
@@ -160,11 +191,12 @@ export class RowReader {
     const times = new BigInt64Array(this.#timeWords.buffer, 0, rows);
     const starts = this.#starts.subarray(0, rows);
     const ends = this.#ends.subarray(0, rows);
-    if (this.#pairs.length === 0) return { rows, times, text, starts, ends };
+    if (this.#symbolSizes.length === 0) return { rows, times, text, starts, ends };
     const metadata = {
-      symbols: [...this.#symbols.keys()],
+      symbols: decodeSymbols(this.#symbols.view(), this.#symbolSizes.length),
+      symbolSizes: this.#symbolSizes,
       pairStarts: this.#pairStarts.subarray(0, rows + 1),
-      pairs: new Uint32Array(this.#pairs),
+      pairs: this.#pairs.subarray(0, 2 * this.#pairStarts[rows]!),
     };
     return { rows, times, text, starts, ends, metadata };
   }
@@ -176,23 +208,32 @@ export class RowReader {
     this.#pairStarts = growArray(this.#pairStarts, rows + 1);
   }
 
-  #readPairs(cursor: ByteCursor, row: number): void {
-    const pairs = this.#pairs;
-    for (let left = 2 * cursor.uvarint(); left > 0; left--) {
-      const size = cursor.uvarint();
-      cursor.skip(size);
-      pairs.push(
-        this.#intern(sharedTextCache.read(cursor.bytes, cursor.offset - size, cursor.offset)),
-      );
-    }
-    this.#pairStarts[row + 1] = pairs.length >> 1;
+  #readPairs(row: number, count: number): void {
+    const first = 2 * this.#pairStarts[row]!;
+    const end = first + 2 * count;
+    if (end > this.#pairs.length) this.#pairs = growArray(this.#pairs, 2 * end);
+    for (let position = first; position < end; position++)
+      this.#pairs[position] = this.#readSymbol(2 * ((position - first) % COMPARED_SYMBOLS));
+    this.#pairStarts[row + 1] = end >>> 1;
   }
 
-  #intern(symbol: string): number {
-    const existing = this.#symbols.get(symbol);
-    if (existing !== undefined) return existing;
-    this.#symbols.set(symbol, this.#symbols.size);
-    return this.#symbols.size - 1;
+  #readSymbol(slot: number): number {
+    const cursor = this.#cursor;
+    const { bytes, offset: start } = cursor;
+    const textSize = cursor.uvarint();
+    cursor.skip(textSize);
+    const size = cursor.offset - start;
+    const previous = this.#previous;
+    // Symbols of different sizes already differ in their prefixes.
+    const other = previous[slot]!;
+    let equal = 0;
+    while (equal < size && bytes[other + equal] === bytes[start + equal]) equal++;
+    if (equal < size || previous[slot + 1] === 0) {
+      this.#symbols.copy(this.#view, start, cursor.offset);
+      previous[slot] = start;
+      previous[slot + 1] = this.#symbolSizes.push(textSize);
+    }
+    return previous[slot + 1]! - 1;
   }
 }
 

@@ -11,7 +11,7 @@ import { Corrupt } from "../../model/errors.ts";
 import type { Label, Labels } from "../../model/labels.ts";
 import { BatchRows, type RowRange, rangeOf } from "../../model/row-range.ts";
 import { type CheckpointSeries, decodeCheckpointSeries } from "./checkpoint-record.ts";
-import { RowReader, RowWriter } from "./entries.ts";
+import { createRowEncoding, type RowEncoding, RowReader, RowWriter, skipRows } from "./entries.ts";
 import { RECORD } from "./layout.ts";
 
 /** The streams that a push created. */
@@ -41,6 +41,21 @@ export interface EntriesGroup {
 }
 
 export type WalRecord = SeriesRecord | EntriesRecord | CheckpointSeries;
+
+/** An entries record whose rows are valid, and still encoded. */
+export interface EncodedEntries extends Omit<EntriesRecord, "groups"> {
+  readonly bytes: Uint8Array;
+  readonly encoding: RowEncoding;
+  readonly groups: readonly EncodedGroup[];
+}
+
+interface EncodedGroup extends Omit<EntriesGroup, "rows"> {
+  /** The number of its rows, and where they begin in the record. */
+  readonly rows: number;
+  readonly offset: number;
+}
+
+export type ScannedRecord = SeriesRecord | EncodedEntries | CheckpointSeries;
 
 /** The type byte of the Prometheus series record nested in Loki's. */
 const PROMETHEUS_SERIES = 1;
@@ -117,6 +132,11 @@ export function encodeEntries(
 
 /** Decodes any record. The result shares memory with `bytes`. Throws Corrupt. */
 export function decodeRecord(bytes: Uint8Array): WalRecord {
+  return decodeScanned(scanRecord(bytes));
+}
+
+/** Like `decodeRecord`, but only validates the rows of an entries record. */
+export function scanRecord(bytes: Uint8Array): ScannedRecord {
   const cursor = new ByteCursor(bytes);
   const type = cursor.u8();
   switch (type) {
@@ -125,7 +145,7 @@ export function decodeRecord(bytes: Uint8Array): WalRecord {
     case RECORD.entries1:
     case RECORD.entries2:
     case RECORD.entries3:
-      return readEntries(cursor, type);
+      return scanEntries(cursor, type);
     case RECORD.checkpoint:
       return decodeCheckpointSeries(bytes);
     default:
@@ -148,21 +168,30 @@ function readSeries(cursor: ByteCursor): SeriesRecord {
   return { kind: "series", tenant, series };
 }
 
-function readEntries(cursor: ByteCursor, type: number): EntriesRecord {
+function scanEntries(cursor: ByteCursor, type: number): EncodedEntries {
   const tenant = cursor.string();
-  const base = cursor.i64();
-  const reader = new RowReader(cursor, base, { metadata: type === RECORD.entries3 });
-  const headers: { ref: bigint; counter: number; first: number; end: number }[] = [];
+  const encoding = createRowEncoding(cursor.i64(), { metadata: type === RECORD.entries3 });
+  const groups: EncodedGroup[] = [];
   while (cursor.remaining > 0) {
     const ref = cursor.u64();
     const counter = type === RECORD.entries1 ? 0 : cursor.size64();
-    const first = reader.rows;
-    reader.read();
-    headers.push({ ref, counter, first, end: reader.rows });
+    groups.push({ ref, counter, offset: cursor.offset, rows: skipRows(cursor, encoding) });
+  }
+  return { kind: "entries", tenant, bytes: cursor.bytes, encoding, groups };
+}
+
+export function decodeScanned(record: ScannedRecord): WalRecord {
+  if (record.kind !== "entries") return record;
+  const reader = new RowReader(record.bytes);
+  const bounds = [0];
+  for (const { offset } of record.groups) {
+    reader.read(offset, record.encoding);
+    bounds.push(reader.rows);
   }
   const batch = reader.take();
-  const groups = headers.map(
-    ({ ref, counter, first, end }) => new BatchGroup({ batch, first, end }, ref, counter),
+  const groups = record.groups.map(
+    ({ ref, counter }, index) =>
+      new BatchGroup({ batch, first: bounds[index]!, end: bounds[index + 1]! }, ref, counter),
   );
-  return { kind: "entries", tenant, groups };
+  return { kind: "entries", tenant: record.tenant, groups };
 }

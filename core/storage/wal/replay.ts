@@ -16,7 +16,7 @@ import {
   segmentName,
   ZSTD_FLAG,
 } from "./layout.ts";
-import { decodeRecord, type WalRecord } from "./record.ts";
+import { decodeScanned, type ScannedRecord, scanRecord, type WalRecord } from "./record.ts";
 import type { Damage } from "./segment-reader.ts";
 import { type RawRecord, readSegment } from "./segment-reader.ts";
 
@@ -32,7 +32,10 @@ export interface RecordLocation {
  * Receives a record and may retain its bytes. A returned promise is awaited, and an error ends the
  * replay.
  */
-export type RecordVisitor = (record: WalRecord, location: RecordLocation) => void | Promise<void>;
+export type RecordVisitor<R = WalRecord> = (
+  record: R,
+  location: RecordLocation,
+) => void | Promise<void>;
 
 export interface ReplayOptions {
   /** What the WAL should hold. Nothing else shows that the end of it is missing. */
@@ -68,9 +71,18 @@ const MAX_REPORTED_DAMAGE = 100;
  * Passes every readable record of the WAL on `disk` to `visit`, and returns the totals and the
  * damage found.
  */
-export async function replay(
+export function replay(
   disk: WalDisk,
   visit: RecordVisitor,
+  options?: ReplayOptions,
+): Promise<ReplayReport> {
+  return replayScanned(disk, (record, location) => visit(decodeScanned(record), location), options);
+}
+
+/** Like `replay`, but leaves it to the visitor to decode the rows that it needs. */
+export async function replayScanned(
+  disk: WalDisk,
+  visit: RecordVisitor<ScannedRecord>,
   options: ReplayOptions = {},
 ): Promise<ReplayReport> {
   const run = new Replay(disk, visit, options);
@@ -117,7 +129,7 @@ async function listSegments(disk: WalDisk, folder: string): Promise<SegmentFile[
 /** The state and counters of one replay. */
 class Replay {
   readonly #disk: WalDisk;
-  readonly #visit: RecordVisitor;
+  readonly #visit: RecordVisitor<ScannedRecord>;
   readonly #options: ReplayOptions;
   readonly #sizes = new Map<string, number>();
   #totalBytes = 0;
@@ -127,7 +139,7 @@ class Replay {
   readonly #counts = { corrupt: 0, torn: 0, hole: 0 };
   readonly #damage: Damage[] = [];
 
-  constructor(disk: WalDisk, visit: RecordVisitor, options: ReplayOptions) {
+  constructor(disk: WalDisk, visit: RecordVisitor<ScannedRecord>, options: ReplayOptions) {
     this.#disk = disk;
     this.#visit = visit;
     this.#options = options;
@@ -210,9 +222,9 @@ class Replay {
   }
 
   #visitRecord(raw: RawRecord, segment: string): void | Promise<void> {
-    let record: WalRecord;
+    let record: ScannedRecord;
     try {
-      record = decodeRecord(decompressRecord(raw));
+      record = scanRecord(decompressRecord(raw));
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
       this.#reportDamage({ kind: "corrupt", segment, offset: raw.offset, what: error.message });
