@@ -54,9 +54,9 @@ export class LocalWalDisk implements WalDisk {
     return { total: blocks * bsize, free: bavail * bsize };
   }
 
-  async append(path: string, { syncsEveryWrite = false }: AppendOptions = {}): Promise<WalFile> {
+  async append(path: string, options: AppendOptions = {}): Promise<WalFile> {
     const fullPath = this.#path(path);
-    return wrapDiskErrors(fullPath, openToAppend(fullPath, syncsEveryWrite && HAS_SYNCED_WRITES));
+    return wrapDiskErrors(fullPath, openToAppend(fullPath, options));
   }
 
   async rename(source: string, target: string): Promise<void> {
@@ -81,12 +81,13 @@ export class LocalWalDisk implements WalDisk {
   }
 }
 
-async function openToAppend(path: string, usesSyncedWrites: boolean): Promise<WalFile> {
+async function openToAppend(path: string, options: AppendOptions): Promise<WalFile> {
+  const usesSyncedWrites = options.syncsEveryWrite && HAS_SYNCED_WRITES;
   const folder = dirname(path);
   const firstCreatedDir = await mkdir(folder, { recursive: true });
   const file = await open(path, usesSyncedWrites ? SYNCED_APPEND_FLAGS : "a");
   try {
-    await syncFolder(folder);
+    if (!options.isScratch) await syncFolder(folder);
     await syncNewFolders(folder, firstCreatedDir);
   } catch (error) {
     await file.close();

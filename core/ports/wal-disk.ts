@@ -31,6 +31,8 @@ export interface WalDisk {
 export interface AppendOptions {
   /** A hint that `sync` will follow every `write`, so that the disk may do both in one operation. */
   readonly syncsEveryWrite?: boolean;
+  /** A hint that the file need not survive a crash, so that creating it waits for no sync. */
+  readonly isScratch?: boolean;
 }
 
 export interface WalFile {

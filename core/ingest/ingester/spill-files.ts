@@ -47,7 +47,7 @@ export class SpillFiles {
     const file = new LocalFile(this.#disk, `${FOLDER}/${this.#nextFileNumber++}.tmp`, bytes.length);
     this.#count(file.size);
     try {
-      const output = await this.#disk.append(file.path);
+      const output = await this.#disk.append(file.path, { isScratch: true });
       await output.write(bytes).finally(() => output.close());
       return file;
     } catch (error) {
