@@ -6,6 +6,7 @@
 import { bunCodecs, withBlockCompression } from "../adapters/runtime/bun/codecs.ts";
 import { collectGarbage } from "../adapters/runtime/bun/gc.ts";
 import { serveTasks } from "../adapters/runtime/bun/thread-pool.ts";
+import { listLargeBuffers } from "../core/lib/bytes/transfer.ts";
 import { Unavailable } from "../core/model/errors.ts";
 import type { Encoding } from "../core/ports/codecs.ts";
 import { runGroupTask } from "../core/storage/segment/memory-group-task.ts";
@@ -93,9 +94,12 @@ function leavesMuchGarbage(task: BackgroundTask): boolean {
   return task.kind === "finish" || (task.kind === "group" && task.rows >= LARGE_GROUP_ROWS);
 }
 
-serveTasks((task: BackgroundTask) => {
-  clearTimeout(idleTimer);
-  return runTask(task).finally(() => {
-    idleTimer = setTimeout(() => collectGarbage(true), leavesMuchGarbage(task) ? 0 : IDLE_MS);
-  });
-});
+serveTasks(
+  (task: BackgroundTask) => {
+    clearTimeout(idleTimer);
+    return runTask(task).finally(() => {
+      idleTimer = setTimeout(() => collectGarbage(true), leavesMuchGarbage(task) ? 0 : IDLE_MS);
+    });
+  },
+  (task, result) => (task.kind === "group" ? listLargeBuffers(result) : []),
+);

@@ -5,6 +5,7 @@
 
 import { withBlockCompression } from "../../adapters/runtime/bun/codecs.ts";
 import { ThreadPool } from "../../adapters/runtime/bun/thread-pool.ts";
+import { copyLargeArrays, listLargeBuffers } from "../../core/lib/bytes/transfer.ts";
 import { FAST_PATHS } from "../../core/model/fast-paths.ts";
 import type { Encoding } from "../../core/ports/codecs.ts";
 import type { BuiltSegment } from "../../core/storage/segment/builder.ts";
@@ -45,7 +46,9 @@ const indexerThread = new ThreadPool<SentGroupTask, MemoryGroupData | undefined>
   program: threadProgram("background-thread"),
   role: "background",
   maxThreads: 1,
-  getTransferList: ({ batches }) => batches.map(({ bytes }) => bytes.buffer as ArrayBuffer),
+  // Queries go on reading the sources of a merge.
+  prepareTask: (task) => ({ ...task, sources: copyLargeArrays(task.sources) }),
+  getTransferList: ({ batches, sources }) => listLargeBuffers([batches, sources]),
 });
 let lastBuildId = 0;
 

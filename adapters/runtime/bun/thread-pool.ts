@@ -60,7 +60,7 @@ export interface ThreadPoolOptions<Task = unknown> {
   /** The maximum number of threads. It defaults to the number of available CPUs. */
   readonly maxThreads?: number;
   /**
-   * Buffers to transfer with a task instead of copying. The caller must not use them afterwards.
+   * Buffers to transfer with a prepared task instead of copying. They cannot be used afterwards.
    */
   readonly getTransferList?: (task: Task) => readonly ArrayBuffer[];
   /**
@@ -162,7 +162,7 @@ export class ThreadPool<Task, Result> implements Workers<Task, Result> {
       // Only busy threads keep the process alive.
       thread.worker.ref();
       const request: Request<Task> = { id: call.id, task: this.#prepareTask(call.task) };
-      thread.worker.postMessage(request, [...this.#getTransferList(call.task)]);
+      thread.worker.postMessage(request, [...this.#getTransferList(request.task)]);
     }
   }
 
@@ -209,7 +209,10 @@ export class ThreadPool<Task, Result> implements Workers<Task, Result> {
 const MAX_NICENESS = 19;
 
 /** The worker's main loop, which runs one task at a time. */
-export function serveTasks<Task, Result>(doTask: TaskHandler<Task, Result>): void {
+export function serveTasks<Task, Result>(
+  doTask: TaskHandler<Task, Result>,
+  getTransferList: (task: Task, result: Result) => ArrayBuffer[] = () => [],
+): void {
   const { niceness = 0 } = (workerData ?? {}) as Partial<ThreadData>;
   // ID 0 means the calling thread on Linux, but the whole process elsewhere.
   if (niceness > 0 && platform() === "linux")
@@ -229,6 +232,6 @@ export function serveTasks<Task, Result>(doTask: TaskHandler<Task, Result>): voi
       (error) => ({ id, error: serializeError(error) }),
     );
     current = undefined;
-    parentPort!.postMessage(reply);
+    parentPort!.postMessage(reply, "result" in reply ? getTransferList(task, reply.result) : []);
   });
 }

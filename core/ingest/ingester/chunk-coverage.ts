@@ -87,6 +87,8 @@ export function countCoveredRows(runs: readonly Run[]): number {
 export interface Generation {
   /** How often the rows have been regrouped by stream. */
   readonly level: number;
+  /** Set for a part of a large cut. Its segments are not merged for being small. */
+  readonly isDivided?: boolean;
 }
 
 /** An index over entries of many chunks. It is freed when no chunk uses it. */

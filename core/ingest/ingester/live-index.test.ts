@@ -641,7 +641,7 @@ test("a cut of a large tenant visits the streams with new lines, and all others 
   // This replica becomes the owner. The bulk of new lines makes the next cut due at once.
   rank = 0;
   ingester.liveIndex!.noteQuery(ingester.instance(SINGLE_TENANT));
-  const bulk = times(30_000, (row) => ({ time: clock.now() + BigInt(row), line: "b" }));
+  const bulk = times(50_000, (row) => ({ time: clock.now() + BigInt(100 * row), line: "b" }));
   await testbed.push("0", bulk);
   lookups = 0;
   await ingester.liveIndex!.update();

@@ -45,11 +45,11 @@ const CUT_INTERVAL_MS = 15_000;
 /** This many new rows are cut without waiting for the interval. */
 const CUT_ROWS = 4096;
 /**
- * A cut also pays for each chunk. A tenant with this many streams therefore waits until a segment is
- * nearly full, unless a query would otherwise read the text of as many chunks.
+ * A cut also pays for each chunk. A tenant with this many streams therefore waits until it has rows for two
+ * segments, unless a query would otherwise read the text of as many chunks.
  */
 const MANY_STREAMS = 512;
-const MANY_STREAMS_CUT_ROWS = 28_000;
+const MANY_STREAMS_CUT_ROWS = 48_000;
 const MANY_TAILS = 256;
 const SHORT_TAIL_ROWS = 64;
 const SAMPLED_STREAMS = 128;

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rowsToBlock } from "../../../fixtures/chunk/rows.ts";
+import { copyLargeArrays, listLargeBuffers } from "../../lib/bytes/transfer.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
@@ -53,8 +54,8 @@ test("indexing a spilled chunk reads its part once", async () => {
   assert.equal(reads, 1);
 });
 
-/** Makes four cuts of 21,000 rows, and regroups them into several segments. */
-async function regroup(offload?: OffloadGroupTask) {
+/** Makes four cuts of 21 rows for each of 1,000 pods, or 100 if it is busy, and regroups them. */
+async function regroup(offload?: OffloadGroupTask, busyPods = 0) {
   const clock = new SimClock(TIME, 0);
   const pacer = new Pacer(clock);
   const storage = new SegmentStorage({ memory: new MemoryBudget().holder("live_segments"), clock });
@@ -67,7 +68,10 @@ async function regroup(offload?: OffloadGroupTask) {
     for (const [pod, { builder, coverage }] of chunks.entries()) {
       const start = TIME + BigInt(cut) * 1_000_000_000n;
       const rows = rowsToBlock(
-        Array.from({ length: 21 }, (_, row) => [start + BigInt(row), `n=${pod % 7} r=${row}`]),
+        Array.from({ length: pod < busyPods ? 100 : 21 }, (_, row) => [
+          start + BigInt(row),
+          `n=${pod % 7} r=${row}`,
+        ]),
       );
       for (let row = 0; row < rows.rows; row++) builder.append(rows, row);
       coverage.noteAppended(nsToMsCeil(start), 0);
@@ -92,4 +96,29 @@ test("a merge on another thread gets each source once, or again if the thread ha
   });
   assert.deepEqual(await regroup((task) => sender.run(task)), await regroup());
   assert.deepEqual(sentSources, [4, 0, 0, 4]);
+});
+
+test("transferring the arrays of tasks and results changes no segment", async () => {
+  let transfers = 0;
+  const post = <T>(value: T): T => {
+    const transfer = listLargeBuffers(value);
+    transfers += transfer.length;
+    return structuredClone(value, { transfer });
+  };
+  const offload: OffloadGroupTask = (task) =>
+    runGroupTask(post({ ...task, sources: copyLargeArrays(task.sources) }), () => {}).then(post);
+  assert.deepEqual(await regroup(offload), await regroup());
+  assert.ok(transfers > 0);
+});
+
+test("a regrouping of large cuts copies only the rows of slow streams", async () => {
+  let copiedRows = 0;
+  const countCopies: OffloadGroupTask = ({ sources, rows }) => {
+    if (sources.length > 0) copiedRows += rows;
+    return undefined;
+  };
+  const groups = await regroup(countCopies, 150);
+  assert.equal(copiedRows, 4 * 850 * 21);
+  const indexedRows = groups.reduce((sum, group) => sum + group!.lengths.length, 0);
+  assert.equal(indexedRows, copiedRows + 4 * 150 * 100);
 });

@@ -42,7 +42,7 @@ import {
   type RunBounds,
 } from "./chunk-coverage.ts";
 import { readMerged } from "./chunk-span.ts";
-import { chooseMerge, chooseRegrouping, isLarge, type Merge } from "./merge-policy.ts";
+import { chooseMerge, chooseRegrouping, divideCut, isLarge, type Merge } from "./merge-policy.ts";
 import type { RecentRows } from "./recent-rows.ts";
 import type { SegmentStorage } from "./segment-storage.ts";
 import type { MemChunk } from "./stream.ts";
@@ -96,7 +96,16 @@ export class LiveSegments {
 
   /** Indexes the tails of the chunks. Rejects with MemoryExhausted when the budget is used up. */
   async cut(chunks: readonly UncoveredChunk[], pacer: Pacer, recent?: RecentRows): Promise<void> {
-    const draft = this.#createDraft({ level: 0 }, pacer);
+    for (const { members, generation } of divideCut(chunks, countTailRows))
+      await this.#cutSimilar(members, this.#createDraft(generation, pacer), pacer, recent);
+  }
+
+  async #cutSimilar(
+    chunks: readonly UncoveredChunk[],
+    draft: SegmentDraft,
+    pacer: Pacer,
+    recent: RecentRows | undefined,
+  ): Promise<void> {
     try {
       let pending = chunks.toSorted((a, b) => bySimilarity(a.coverage, b.coverage));
       for (let pass = 0; pass < MAX_CUT_PASSES && pending.length > 0; pass++) {
@@ -223,7 +232,7 @@ export class LiveSegments {
     // All of its runs may have been invalidated while the segment was built.
     if (segment.usedRuns === 0) this.#remove(segment);
     segment.mustRewrite = purges < this.#purges && segment.usedRows < group.rows;
-    this.#mayRegroup ||= isLarge(segment);
+    this.#mayRegroup ||= isLarge(segment) || generation.isDivided === true;
     await this.#storage.spillExcess();
   }
 
@@ -231,6 +240,10 @@ export class LiveSegments {
     this.#segments.splice(this.#segments.indexOf(segment), 1);
     this.#storage.remove(segment);
   };
+}
+
+function countTailRows({ builder, coverage }: UncoveredChunk): number {
+  return builder.rows - countCoveredRows(coverage.runs);
 }
 
 interface DraftRun {

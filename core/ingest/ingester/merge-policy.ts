@@ -17,6 +17,7 @@ const MIN_USED_SHARE = 1 / 2;
 const MIN_SPILLED_USED_SHARE = 1 / 3;
 /** Runs are short if they have fewer rows than this on average. */
 const SHORT_RUN_ROWS = 48;
+const MIN_DIVIDED_ROWS = MAX_ROWS / 4;
 const MAX_INPUTS = 32;
 /** A regrouping has a segment of each generation in memory, and takes at most this many. */
 const MAX_GENERATIONS = 6;
@@ -27,9 +28,38 @@ export interface Merge {
   readonly generation: Generation;
 }
 
+/**
+ * Separates the busy chunks of a large cut from the slow ones. Only the segments of the slow ones then
+ * have short runs, so most rows are never copied by a merge.
+ */
+export function divideCut<Chunk>(
+  chunks: readonly Chunk[],
+  countRows: (chunk: Chunk) => number,
+): { members: readonly Chunk[]; generation: Generation }[] {
+  const busy = { members: [] as Chunk[], rows: 0 };
+  const slow = { members: [] as Chunk[], rows: 0 };
+  for (const chunk of chunks) {
+    const rows = countRows(chunk);
+    const part = rows < SHORT_RUN_ROWS ? slow : busy;
+    part.members.push(chunk);
+    part.rows += rows;
+  }
+  const needsRegrouping = busy.rows + slow.rows < SHORT_RUN_ROWS * chunks.length;
+  if (!needsRegrouping || Math.min(busy.rows, slow.rows) < MIN_DIVIDED_ROWS)
+    return [{ members: chunks, generation: { level: 0 } }];
+  return [busy, slow].map(({ members }) => ({
+    members,
+    generation: { level: 0, isDivided: true },
+  }));
+}
+
+function isFromWholeCut({ generation }: LiveSegment): boolean {
+  return generation.level === 0 && !generation.isDivided;
+}
+
 /** Returns small or mostly unused segments to merge next, if any. */
 export function chooseMerge(segments: readonly LiveSegment[]): Merge | undefined {
-  const fromCuts = segments.filter(({ generation }) => generation.level === 0);
+  const fromCuts = segments.filter(isFromWholeCut);
   for (let first = 0; first < fromCuts.length; first++) {
     const inputs = takeSmallSegments(fromCuts.slice(first, first + MAX_INPUTS));
     if (inputs !== undefined) return { inputs, generation: inputs[0]!.generation };
@@ -71,7 +101,7 @@ function takeGenerations(generations: readonly LiveSegment[][]): LiveSegment[] |
   for (const segments of generations) {
     inputs.push(...segments);
     // Small segments of cuts are merged anyway.
-    if (segments[0]!.generation.level === 0 && !segments.some(isLarge)) continue;
+    if (isFromWholeCut(segments[0]!) && !segments.some(isLarge)) continue;
     for (const segment of segments) {
       runs += segment.chunks.length;
       for (const chunk of segment.chunks) chunks.add(chunk);

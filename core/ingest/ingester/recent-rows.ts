@@ -22,7 +22,7 @@ import type { MemChunk } from "./stream.ts";
 /** The buffers of all tenants together take at most this much, and this share of the index's memory. */
 const MAX_BYTES = 32 << 20;
 const MAX_MEMORY_FRACTION = 1 / 4;
-const CUT_FRACTION = 1 / 4;
+const CUT_FRACTION = 3 / 8;
 /** A page takes no further slice once it has this size. The first of a tenant starts small. */
 const PAGE_BYTES = 192 << 10;
 const PAGE_CAPACITY = 224 << 10;

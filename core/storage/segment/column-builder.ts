@@ -272,11 +272,11 @@ export class ValueCopier {
   }
 
   #intern(code: number): void {
-    const { text, offsets } = this.#source;
+    const { offsets } = this.#source;
     const start = offsets[code]!;
     const end = offsets[code + 1]!;
     // Both forms leave ASCII unchanged, but only UNESCAPED shares its ID with a newly parsed value.
-    const form = isAscii(text, start, end) ? UNESCAPED : VERBATIM;
+    const form = isAscii(this.#sourceView, start, end) ? UNESCAPED : VERBATIM;
     this.#idByCode[code] = this.#target.values.intern(this.#sourceView, start, end, form);
   }
 }
@@ -327,12 +327,12 @@ function isDigitOrDot(byte: number): boolean {
   return byte === 0x2e || (byte >= 0x30 && byte <= 0x39);
 }
 
-function writeValue(out: ByteWriter, { bytes, offsets, hashes }: Interner, id: number): void {
+function writeValue(out: ByteWriter, { bytes, view, offsets, hashes }: Interner, id: number): void {
   const start = offsets[id]!;
   const end = offsets[id + 1]!;
   const form = hashes[id]! & FORM_MASK;
-  if (form === VERBATIM || (form === UNESCAPED && isAscii(bytes, start, end))) {
-    out.slice(bytes, start, end);
+  if (form === VERBATIM || (form === UNESCAPED && isAscii(view, start, end))) {
+    out.copy(view, start, end);
   } else if (form === UNESCAPED) {
     out.text(sanitizeText(decodeText(bytes, start, end)));
   } else {
@@ -342,7 +342,10 @@ function writeValue(out: ByteWriter, { bytes, offsets, hashes }: Interner, id: n
   }
 }
 
-function isAscii(bytes: Uint8Array, start: number, end: number): boolean {
-  for (let position = start; position < end; position++) if (bytes[position]! >= 0x80) return false;
-  return true;
+function isAscii(view: DataView, start: number, end: number): boolean {
+  let bits = 0;
+  let position = start;
+  for (; position + 4 <= end; position += 4) bits |= view.getInt32(position, true);
+  for (; position < end; position++) bits |= view.getUint8(position);
+  return (bits & 0x80808080) === 0;
 }

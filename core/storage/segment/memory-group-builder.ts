@@ -11,6 +11,7 @@ import { toLanes, toMsCeil } from "../../lib/bytes/timestamp-lanes.ts";
 import { metadataName } from "../../lib/labels/metadata-name.ts";
 import type { Block } from "../../model/block.ts";
 import { getOrInsert } from "../../model/maps.ts";
+import type { Timestamps } from "../../ports/chunk-index.ts";
 import { type PackedRows, unpackLines } from "../chunk/packed-rows.ts";
 import { MAX_SHORT_VALUE_BYTES, VERBATIM } from "./column-builder.ts";
 import { hashBytes, hashString } from "./hash.ts";
@@ -109,13 +110,8 @@ export class MemoryGroupBuilder {
   async finish(): Promise<MemoryGroupData> {
     const lines = await this.#lines.pack(this.#lineBytes, this.#pause);
     await this.#pause();
-    const distancesMs = this.#distancesMs.view();
-    const earliestMs = distancesMs.reduce((least, distanceMs) => Math.min(least, distanceMs));
-    const offsets = new Uint32Array(
-      distancesMs.map((distanceMs) => distanceMs - earliestMs).buffer,
-    );
     const group = {
-      timestamps: { baseMs: this.#originMs! + earliestMs, offsets },
+      timestamps: toTimestamps(this.#originMs!, this.#distancesMs.view()),
       lengths: toCodes(this.#lengths.view()),
       lineBytes: this.#lineBytes,
       lines,
@@ -170,6 +166,16 @@ export class MemoryGroupBuilder {
     }
     for (let position = start; position < end; position++) this.#keys.push(words[position]!);
   }
+}
+
+/** The callbacks of a typed array's methods are not inlined, so this uses loops. */
+function toTimestamps(originMs: number, distancesMs: Int32Array): Timestamps {
+  const offsets = new Uint32Array(distancesMs.length);
+  let earliestMs = 0;
+  for (let row = 0; row < offsets.length; row++)
+    earliestMs = Math.min(earliestMs, distancesMs[row]!);
+  for (let row = 0; row < offsets.length; row++) offsets[row] = distancesMs[row]! - earliestMs;
+  return { baseMs: originMs + earliestMs, offsets };
 }
 
 /** Metadata has only one variant of shape. */

@@ -245,7 +245,9 @@ export class ShapesBuilder<Shape extends AnyShape> {
   ): RowLists {
     const fieldsByShape = [[], ...this.#table.shapes.map((shape) => shape.slice(1))];
     const shapeCodes = this.#codes.view();
-    const total = shapeCodes.reduce((sum, code) => sum + fieldsByShape[code]!.length, 0);
+    let total = 0;
+    for (let row = 0; row < shapeCodes.length; row++)
+      total += fieldsByShape[shapeCodes[row]!]!.length;
     const items = fitsInBytes ? new Uint8Array(total) : new Uint16Array(total);
     const rowEnds = new Int32Array(shapeCodes.length);
     const nextByField = new Int32Array(codesByField.length);
