@@ -456,6 +456,10 @@ async function putChunk(
   return { ref, bytes, encodeMs, builder };
 }
 
+interface RetainedChunk extends StreamChunk {
+  readonly indexedMs: number;
+}
+
 export interface ReleaseOptions {
   readonly pacer: Pacer;
   /** Whether a chunk in the in-memory index may stay until its stored segment is written. */
@@ -470,7 +474,7 @@ export interface ReleaseOptions {
  */
 class RetainedChunks {
   readonly #deps: FlusherDeps;
-  #chunks: StreamChunk[] = [];
+  #chunks: RetainedChunk[] = [];
 
   constructor(deps: FlusherDeps) {
     this.#deps = deps;
@@ -483,15 +487,15 @@ class RetainedChunks {
       chunk.flushedMs! + chunkRetainPeriodMs,
       indexedMs + indexVisibilityDelayMs,
     );
-    this.#chunks.push({ instance, stream, chunk });
+    this.#chunks.push({ instance, stream, chunk, indexedMs });
   }
 
   /** Releases the expired chunks, and returns whether there were any. Calls must not overlap. */
   async release({ pacer, onEmptyStream, awaitsSegments }: ReleaseOptions): Promise<boolean> {
     const nowMs = this.#deps.clock.ticksMs();
-    const isExpired = ({ chunk: { expiresMs, segment, coverage } }: StreamChunk) => {
+    const isExpired = ({ chunk: { expiresMs, segment, coverage }, indexedMs }: RetainedChunk) => {
       const waits = awaitsSegments && segment?.isQueued && coverage?.runs.length;
-      return expiresMs! + (waits ? MAX_SEGMENT_WAIT_MS : 0) <= nowMs;
+      return expiresMs! <= nowMs && (!waits || indexedMs + MAX_SEGMENT_WAIT_MS <= nowMs);
     };
     const expired = this.#chunks.filter(isExpired);
     this.#chunks = this.#chunks.filter((retained) => !isExpired(retained));
