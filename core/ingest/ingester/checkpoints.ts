@@ -35,6 +35,11 @@ const MAX_SKIPPED_PERIODS = 5;
 /** The records that are being read at once may have this many parts, or bytes. A larger one is alone. */
 const MAX_READ_AHEAD_PARTS = 128;
 const MAX_READ_AHEAD_BYTES = 2 << 20;
+/**
+ * Large records leave the event loop anyway, to wait for the disk. A pacer counts that wait as work,
+ * so a step for each stream would also queue behind all other jobs each time.
+ */
+const STREAMS_PER_STEP = 64;
 
 /** Skips the periodic checkpoints that would copy much to shorten the WAL by little. */
 export class CheckpointSchedule {
@@ -126,7 +131,7 @@ async function* iterateSeries(
       // A failure is thrown when the record's turn comes.
       record.catch(() => {});
       reading.push({ record, share });
-      await pacer.step();
+      if (counts.records % STREAMS_PER_STEP === 0) await pacer.step();
     }
   }
   for (const { record } of reading) yield await record;

@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { Bug, Unavailable } from "../../model/errors.ts";
+import { settle } from "../../sim/clock.ts";
 import { SimDisk } from "../../sim/disk.ts";
 import { Faults } from "../../sim/faults.ts";
 import { latestCheckpoint, writeCheckpoint } from "./checkpoint.ts";
@@ -98,6 +99,38 @@ test("a checkpoint that fails or is aborted leaves nothing", async () => {
     /shutting down/,
   );
   assert.deepEqual(await disk.list(""), []);
+});
+
+test("a slow write keeps its bytes while further records are encoded, and its failure counts", async () => {
+  const allSeries = Array.from({ length: 8 }, (_, index) => createSeries(index, 400_000));
+  for (const failingWrite of [1, 2, 3, 4]) {
+    const disk = new SimDisk({ faults: new Faults([{ op: "write", nth: failingWrite }]) });
+    const append = disk.append.bind(disk);
+    let encoded = 0;
+    const encodedAtWrites: number[] = [];
+    disk.append = async (path) => {
+      const file = await append(path);
+      const write = async (bytes: Uint8Array) => {
+        await settle();
+        encodedAtWrites.push(encoded);
+        await file.write(bytes);
+      };
+      return { write, sync: () => file.sync(), close: () => file.close() };
+    };
+    function* countSeries() {
+      while (encoded < allSeries.length) yield allSeries[encoded++]!;
+    }
+    const written = writeCheckpoint(disk, 0, countSeries());
+    if (failingWrite <= 3) {
+      await assert.rejects(written, Unavailable);
+      assert.deepEqual(await disk.list(""), []);
+    } else {
+      await written;
+      disk.crash("power");
+      assert.deepEqual((await replayAll(disk)).records, allSeries);
+      assert.deepEqual(encodedAtWrites, [6, 8, 8]);
+    }
+  }
 });
 
 test("an existing checkpoint is never overwritten", async () => {

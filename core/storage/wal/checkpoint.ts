@@ -69,7 +69,10 @@ class CheckpointWriter {
   readonly #disk: WalDisk;
   readonly #folder: string;
   readonly #segmentSize: number;
-  readonly #buffer = new ByteWriter(BATCH_SIZE);
+  /** One buffer is filled while the other is written. */
+  #buffer = new ByteWriter(BATCH_SIZE);
+  #written = new ByteWriter();
+  #writing: Promise<void> | undefined;
   #file: WalFile | undefined;
   #segments = 0;
   /** The position of the next record in the current segment. */
@@ -98,6 +101,7 @@ class CheckpointWriter {
 
   /** Removes the partial files. Errors are ignored, since the temporary name is never read. */
   async abandon(): Promise<void> {
+    await this.#writing?.catch(() => {});
     await this.#file?.close().catch(() => {});
     await this.#disk.remove(this.#folder).catch(() => {});
   }
@@ -112,13 +116,18 @@ class CheckpointWriter {
     if (file === undefined) return;
     padPage(this.#buffer, this.#offset);
     await this.#flush(file);
+    await this.#writing;
     await file.sync();
     this.#file = undefined;
     await file.close();
   }
 
   async #flush(file: WalFile): Promise<void> {
-    await file.write(this.#buffer.view());
+    await this.#writing;
+    [this.#buffer, this.#written] = [this.#written, this.#buffer];
     this.#buffer.reset();
+    this.#writing = file.write(this.#written.view());
+    // A failure is thrown where the write is awaited.
+    this.#writing.catch(() => {});
   }
 }
