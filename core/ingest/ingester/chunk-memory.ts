@@ -98,6 +98,8 @@ export class ChunkMemory {
   /** As of the last measurement; see `ChunkUsage`. */
   spilledBytes = 0;
   openDiskBytes = 0;
+  /** Set during a replay, which leaves optional work until the ingester is ready. */
+  isReplaying = false;
   readonly #deps: ChunkMemoryDeps;
   readonly #reservation: MemoryReservation;
   #partFiles: PartFiles | undefined;
@@ -330,7 +332,7 @@ export class ChunkMemory {
       if (remainingBytes <= 0) break;
       remainingBytes -= size;
       chunk.bufferedSinceMs = undefined;
-      await chunk.builder.freeze();
+      await chunk.builder.freeze({ defersJoin: this.isReplaying });
       stream.summary = undefined;
       await files?.add(chunk);
       await pacer.step();

@@ -103,14 +103,16 @@ export class Recovery {
   ): Promise<ReplayReport> {
     const visit = (record: ScannedRecord) =>
       tenant === undefined || record.tenant === tenant ? this.#visit(record) : undefined;
+    const { memory, settings } = this.#deps;
+    memory.isReplaying = true;
     try {
       const report = await replayScanned(disk, visit, options);
       await this.#appendBuffered();
-      const { memory, settings } = this.#deps;
       const ceiling = settings.wal.replayMemoryCeiling;
       if (ceiling > 0 && memory.holder.usedBytes > ceiling) await memory.relieve(ceiling);
       return report;
     } finally {
+      memory.isReplaying = false;
       this.#buffer.close();
     }
   }

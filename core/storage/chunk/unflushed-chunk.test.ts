@@ -101,6 +101,22 @@ test("a chunk that is frozen after every row has few parts", async () => {
   }
 });
 
+test("deferred joins leave a bounded number of parts to the next freeze", async () => {
+  const chunk = new UnflushedChunk({ ...OPTIONS, blockSize: 1 << 18 });
+  const random = new Random(1);
+  const rows = Array.from({ length: 500 }, (_, time) => createRow(random, time));
+  for (const row of rows) {
+    chunk.append(rowsToBlock([row]), 0);
+    await chunk.freeze({ defersJoin: true });
+    assert.ok(chunk.parts!.list.length <= 48);
+    if (chunk.rows !== 12) continue;
+    assert.equal(chunk.parts!.list.length, 12);
+    await chunk.freeze();
+    assert.equal(chunk.parts!.list.length, 1);
+  }
+  assert.deepEqual(await readRows(chunk.handles()), blockToRows(rowsToBlock(rows)));
+});
+
 test("replicas that freeze at different rows mostly end a chunk at the same one", async () => {
   let agreements = 0;
   for (let seed = 1; seed <= 8; seed++) {

@@ -28,6 +28,7 @@ const SMALL_PART_BYTES = 32 << 10;
 /** A join takes at least this many small parts, and multiplies the size of the largest by this. */
 const MIN_JOINED_PARTS = 6;
 const MIN_JOIN_GROWTH = 3;
+const MIN_DEFERRED_JOIN_PARTS = 3 * MIN_JOINED_PARTS;
 const READ_AHEAD_BYTES = 128 << 10;
 
 /**
@@ -196,9 +197,14 @@ export class UnflushedChunk {
     return this.#frozen === undefined ? this.#buffer?.smallContent?.snapshot() : undefined;
   }
 
-  /** Compresses the buffered rows into a part in memory. Rows may be appended and read meanwhile. */
-  freeze(): Promise<void> {
-    this.#freezing ??= this.#freeze().finally(() => {
+  /**
+   * Compresses the buffered rows into a part in memory. Rows may be appended and read meanwhile.
+   * `defersJoin` leaves more small parts to a later call.
+   */
+  freeze({ defersJoin = false } = {}): Promise<void> {
+    this.#freezing ??= this.#freeze(
+      defersJoin ? MIN_DEFERRED_JOIN_PARTS : MIN_JOINED_PARTS,
+    ).finally(() => {
       this.#freezing = undefined;
     });
     return this.#freezing;
@@ -271,14 +277,14 @@ export class UnflushedChunk {
     this.#nextCheckBytes = bytes;
   }
 
-  async #freeze(): Promise<void> {
+  async #freeze(minJoinedParts: number): Promise<void> {
     if (this.#state === "encoding" || this.#state === "released") return;
     // A frozen buffer is left over from a failure, and must become a part first.
     if (this.#frozen === undefined) this.#detachBuffer();
     if (this.#frozen !== undefined) await this.#addPart(this.#frozen);
     // A join may reorder the symbols, which would change the result of `encode`. It is optional, and
     // queries and flushes report a part that cannot be read.
-    if (this.#state === "new") await this.#joinSmallParts().catch(() => {});
+    if (this.#state === "new") await this.#joinSmallParts(minJoinedParts).catch(() => {});
   }
 
   #detachBuffer(): void {
@@ -305,9 +311,9 @@ export class UnflushedChunk {
     this.#frozen = undefined;
   }
 
-  async #joinSmallParts(): Promise<void> {
+  async #joinSmallParts(minParts: number): Promise<void> {
     const list = this.#parts?.list ?? [];
-    const first = findJoinStart(list);
+    const first = findJoinStart(list, minParts);
     if (first === undefined) return;
     const joined = await this.#copy(new PartList(list.slice(first), this.#options).handles());
     joined.cut();
@@ -366,7 +372,7 @@ function releaseBlocks({ blocks }: ChunkBuilder): void {
 }
 
 /** Returns the first of the trailing parts that are worth joining, if any are. */
-function findJoinStart(parts: readonly ChunkPart[]): number | undefined {
+function findJoinStart(parts: readonly ChunkPart[], minParts: number): number | undefined {
   let start: number | undefined;
   let totalBytes = 0;
   let largestBytes = 0;
@@ -376,7 +382,7 @@ function findJoinStart(parts: readonly ChunkPart[]): number | undefined {
     if (bytes >= SMALL_PART_BYTES) break;
     totalBytes += bytes;
     largestBytes = Math.max(largestBytes, bytes);
-    if (parts.length - index >= MIN_JOINED_PARTS && totalBytes >= MIN_JOIN_GROWTH * largestBytes)
+    if (parts.length - index >= minParts && totalBytes >= MIN_JOIN_GROWTH * largestBytes)
       start = index;
   }
   return start;
