@@ -23,6 +23,7 @@ import { DEFAULT_INGESTER } from "./settings.ts";
 async function flushWithStalledBuild() {
   const clock = new SimClock();
   const deps = { schema: SIM_SCHEMA, codecs, clock, logger: NOOP_LOGGER, meter: NOOP_METER };
+  const limits = { forTenant: () => DEFAULT_LIMITS };
   const built = deferred<void>();
   const startBuild: StartBuild = () => {
     const build = startInlineBuild(codecs);
@@ -34,11 +35,12 @@ async function flushWithStalledBuild() {
     form: "plain",
     indexPrefix: "index/",
     uploader: "a",
+    limits,
     segments: { startBuild, inBackground: true },
   });
   const ingester = new Ingester({
     ...deps,
-    limits: { forTenant: () => DEFAULT_LIMITS },
+    limits,
     settings: { ...DEFAULT_INGESTER, chunkEncoding: "snappy", chunkIdlePeriodMs: 1000 },
     indexMemory: new MemoryBudget().holder("live_segments"),
   });

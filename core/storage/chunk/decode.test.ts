@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { blockToRows, rowsToBlock, type TestRow } from "../../../fixtures/chunk/rows.ts";
 import { crc32c } from "../../lib/bytes/crc32c.ts";
+import { decodeSymbols } from "../../lib/bytes/symbols.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
@@ -17,7 +18,6 @@ import { decodeHead } from "./checkpoint.ts";
 import { readBlock, readSymbols, readTable } from "./decode.ts";
 import { splitRows } from "./decode-rows.ts";
 import { writeChunk } from "./encode.ts";
-import { decodeSymbols } from "./symbols.ts";
 
 /** Two blocks of rows, each row being `[timestamp, line, metadata?]`. */
 const BLOCKS: TestRow[][] = [

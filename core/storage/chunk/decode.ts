@@ -5,6 +5,7 @@
  */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import { decodeSymbols } from "../../lib/bytes/symbols.ts";
 import type { Block } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { type Codecs, ENCODINGS, type Encoding } from "../../ports/codecs.ts";
@@ -23,7 +24,6 @@ import {
   OLDEST_FORMAT,
 } from "./layout.ts";
 import type { RowBytes } from "./prefilter.ts";
-import { decodeSymbols } from "./symbols.ts";
 
 /** A block's entry in the chunk's block table. The entries are called "metas", as in Loki. */
 export interface BlockMeta {

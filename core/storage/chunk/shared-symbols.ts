@@ -3,9 +3,10 @@
  * trace IDs can have 100,000 symbols, and sending them in messages would make the main thread copy
  * them for every task. Instead, each symbol is appended once to shared memory.
  */
+
+import { decodeSymbols } from "../../lib/bytes/symbols.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { InMemoryBlock, SharedSymbols } from "../../ports/log-source.ts";
-import { decodeSymbols } from "./symbols.ts";
 
 const encodedCache = new WeakMap<readonly string[], SharedSymbols>();
 const decodedCache = new WeakMap<SharedSymbols, readonly string[]>();

@@ -5,10 +5,10 @@
  */
 import { growArray } from "../../lib/bytes/copy.ts";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import { appendSymbols } from "../../lib/bytes/symbols.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { uvarintSize, writeUvarint } from "../../lib/bytes/varint.ts";
 import type { MetadataColumn } from "../../model/block.ts";
-import { appendSymbols } from "./symbols.ts";
 
 /** Reusable result buffers for `internRow`, indexed by the number of pairs. */
 const ROW_BUFFERS = Array.from({ length: 64 }, (_, pairs) => new Uint32Array(2 * pairs));

@@ -1,13 +1,13 @@
 /** Tests the decoding of a chunk's symbol table and the caching of symbol sizes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { decodeSymbols } from "../../lib/bytes/symbols.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { Random } from "../../sim/random.ts";
 import { metadataBytes } from "./metadata-bytes.ts";
 import { SymbolTable } from "./symbol-table.ts";
-import { decodeSymbols } from "./symbols.ts";
 
 test("a symbol keeps the index of its first occurrence, in tables of any size", () => {
   const random = new Random(1);

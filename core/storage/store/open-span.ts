@@ -10,6 +10,7 @@
  */
 
 import { release } from "../../lib/bytes/release.ts";
+import { createSymbolLookup, decodeSymbols } from "../../lib/bytes/symbols.ts";
 import type { Block } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { addWarning, type ScanStats } from "../../model/stats.ts";
@@ -35,7 +36,6 @@ import {
 import { takeRows } from "../chunk/prefilter.ts";
 import { decodeSharedSymbols, withSymbols } from "../chunk/shared-symbols.ts";
 import { compactSymbols } from "../chunk/sort.ts";
-import { createSymbolLookup, decodeSymbols } from "../chunk/symbols.ts";
 
 export interface OpenOptions {
   readonly codecs: Codecs;

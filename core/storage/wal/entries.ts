@@ -10,12 +10,12 @@
 import { getViews } from "../../lib/bytes/block-views.ts";
 import { growArray, toDataView } from "../../lib/bytes/copy.ts";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import { decodeSymbols } from "../../lib/bytes/symbols.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import type { RowRange } from "../../model/row-range.ts";
-import { decodeSymbols } from "../chunk/symbols.ts";
 
 /** Writes the streams of one record. */
 export class RowWriter {

@@ -1,7 +1,8 @@
-/** Decodes a chunk's symbols: the distinct names and values of its structured metadata. */
-import { ByteCursor } from "../../lib/bytes/cursor.ts";
-import { fromUtf8 } from "../../lib/bytes/text.ts";
+/** Decodes symbols, the names and values of structured metadata, from length-prefixed strings. */
+
 import { Corrupt } from "../../model/errors.ts";
+import { ByteCursor } from "./cursor.ts";
+import { fromUtf8 } from "./text.ts";
 
 /**
  * Decodes `count` strings from a decompressed symbol section. Throws Corrupt if the count is wrong.
