@@ -14,12 +14,16 @@ import {
 import { rounds } from "../../../fixtures/rounds.ts";
 import { IngesterSource } from "../../ingest/ingester/source.ts";
 import { EmbeddedCache } from "../../lib/cache/embedded-cache.ts";
+import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
+import { configureFastPaths, takeFastPathUses } from "../../model/fast-paths.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
 import type { QueryService } from "../../ports/query-service.ts";
 import { createReplicaCluster } from "../../server/routes/testing/replicas.ts";
 import { push, SECOND } from "../../server/routes/testing/storage-layouts.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
+import { QueryMemory } from "../engine/runtime/query-memory.ts";
 
 const MINUTE = 60n * SECOND;
 const COUNT = 'sum(count_over_time({app="a"}[1m]))';
@@ -90,25 +94,42 @@ async function queryAll(service: QueryService, range: typeof OLD_RANGE) {
   ];
 }
 
+async function compareUnderLateLines(kind: "local" | "remote", options?: TestFrontendOptions) {
+  for (let seed = 0; seed < Math.max(1, rounds(2)); seed++) {
+    const random = new Random(seed);
+    const { frontend, querier, push, flush } = await createTestbed(kind, options);
+    const drawMinute = (from: number, to: number) => START + BigInt(random.int(from, to)) * MINUTE;
+    for (let round = 0; round < 16; round++) {
+      const range = random.pick([OLD_RANGE, { start: drawMinute(0, 9), end: drawMinute(9, 30) }]);
+      assert.deepEqual(
+        await queryAll(frontend, range),
+        await queryAll(querier, range),
+        `seed ${seed}, round ${round}`,
+      );
+      const time = drawMinute(-6, 20) + random.pick([0n, 1n, -1n, SECOND]);
+      await push(random.pick(["a", "a", "b"]), random.int(0, 6), time);
+      if (random.chance(0.3)) await flush();
+    }
+  }
+}
+
 for (const kind of ["local", "remote"] as const) {
   test(`results equal the querier's while a ${kind} ingester takes and flushes late lines`, async () => {
-    for (let seed = 0; seed < Math.max(1, rounds(2)); seed++) {
-      const random = new Random(seed);
-      const { frontend, querier, push, flush } = await createTestbed(kind);
-      const drawMinute = (from: number, to: number) =>
-        START + BigInt(random.int(from, to)) * MINUTE;
-      for (let round = 0; round < 16; round++) {
-        const range = random.pick([OLD_RANGE, { start: drawMinute(0, 9), end: drawMinute(9, 30) }]);
-        assert.deepEqual(
-          await queryAll(frontend, range),
-          await queryAll(querier, range),
-          `seed ${seed}, round ${round}`,
-        );
-        const time = drawMinute(-6, 20) + random.pick([0n, 1n, -1n, SECOND]);
-        await push(random.pick(["a", "a", "b"]), random.int(0, 6), time);
-        if (random.chance(0.3)) await flush();
-      }
-    }
+    await compareUnderLateLines(kind);
+  });
+
+  test(`they do so too if the streams of a ${kind} ingester are listed in passes`, async () => {
+    configureFastPaths("streamPasses.memoryFraction=0,streamPasses.minStreams=2");
+    takeFastPathUses();
+    const querierMemory = new QueryMemory({
+      pool: new MemoryBudget(1 << 30).holder("queries"),
+      process: { limit: Infinity, used: () => 0, collect() {} },
+      clock: new SimClock(),
+      meter: NOOP_METER,
+      waitMs: 1000,
+    });
+    await compareUnderLateLines(kind, { querierMemory }).finally(() => configureFastPaths(""));
+    assert.ok(takeFastPathUses().streamPasses! > 0);
   });
 
   test(`a late line in a ${kind} ingester invalidates only its own split`, async () => {

@@ -125,9 +125,11 @@ function reserveLines(lines: LinesByStream, { memory }: Select): LinesByStream {
  */
 export function createFailover(read: IngesterRead) {
   const fetch = createLaterFetch(read);
-  return (span: RemoteSpan, { labels }: StreamId): RemoteSpan => {
+  return (span: RemoteSpan, stream: StreamId): RemoteSpan => {
     const refetch = async (error: unknown, { minTime, maxTime }: RemoteSpan | BlockHandle) => {
       if (!(error instanceof ReaderLost)) throw error;
+      // The labels of a long list are parsed on first use.
+      const { labels } = stream;
       const matchers = labels.map(([name, value]) => ({ name, op: "=", value }) as const);
       const lines = await fetch({ matchers, from: minTime, through: maxTime + 1n });
       return lines.get(printLabels(labels))?.block;

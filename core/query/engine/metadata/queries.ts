@@ -1,4 +1,5 @@
 /** Queries that the index answers without reading a line: labels, series, statistics and volumes. */
+import { type MemoryReservation, unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { assignOwner } from "../../../lib/concurrency/scheduler.ts";
 import { distinctStreams } from "../../../lib/labels/stream-numbers.ts";
@@ -62,8 +63,9 @@ export function createMetadataQueries(
     };
     assignOwner(signal, tenants);
     /** Runs a lookup that reserves its lists as it builds them. It may be restarted. */
-    const lookUp = <T>(work: (select: Select) => Promise<T>) =>
-      deps.memory?.runLookup((memory) => work({ ...select, memory }), signal) ?? work(select);
+    const lookUp = <T>(work: (select: Select, memory: MemoryReservation) => Promise<T>) =>
+      deps.memory?.runLookup((memory) => work({ ...select, memory }, memory), signal) ??
+      work(select, unlimitedMemory());
     const readVolumes = async (
       { start, end, wholeKb = false }: VolumeRange,
       sumsBy: Select["sumsBy"],
@@ -121,8 +123,13 @@ export function createMetadataQueries(
       if (windows !== undefined) {
         // The start is not clipped, because a metric query's first window may precede the lookback.
         const scan = { from, signal, stats: query.stats };
-        const digests = await query.lookUp((select) =>
-          digestInputs(query.source, { ...select, ...scan }, windows, new Pacer(clock, signal)),
+        const context = {
+          pacer: new Pacer(clock, signal),
+          signal,
+          listPermits: deps.memory?.listPermits,
+        };
+        const digests = await query.lookUp((select, memory) =>
+          digestInputs(query.source, { ...select, ...scan }, windows, { ...context, memory }),
         );
         return { ...sum, digests };
       }

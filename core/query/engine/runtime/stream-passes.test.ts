@@ -69,7 +69,15 @@ async function setUp({ streams, queryBytes }: { streams: number; queryBytes: num
     };
     return (await querier.prepare([SINGLE_TENANT], request as QueryRequest).run(signal)).result;
   };
-  return { run, budget, source };
+  /** Returns the digests of four minutes, of which the last has the lines. */
+  const digest = async () => {
+    const step = NOW - START;
+    const windows = { first: NOW - 4n * step, step, length: step, count: 4 };
+    const matchers = [{ name: "app", op: "=", value: "x" } as const];
+    const request = { matchers, start: windows.first, end: NOW - 1n, windows };
+    return (await querier.indexStats([SINGLE_TENANT], request, signal)).digests!;
+  };
+  return { run, digest, budget, source };
 }
 
 test("passes give the results of a single scan, also where lines tie at the limit", async () => {
@@ -103,6 +111,22 @@ test("a query succeeds although the list of its streams does not fit into memory
   configureFastPaths("streamPasses.minStreams=1");
   const result = await run(query, wholeRange);
   assert.deepEqual(result.kind === "matrix" && [...result.series[0]!.values], [7500]);
+});
+
+test("inputs are digested in passes, of which only the first lists the unflushed chunks", async (t) => {
+  const { digest, budget, source } = await setUp({ streams: 2500, queryBytes: 4 << 20 });
+  configureFastPaths("streamPasses=off");
+  await assert.rejects(digest(), /holds too much in memory/);
+  configureFastPaths("streamPasses.minStreams=1");
+  const { mock } = t.mock.method(source, "streams");
+  assert.deepEqual((await digest()).map(Boolean), [true, true, true, false]);
+  const passes = mock.calls.map((call) => call.arguments[0]).filter(({ pass }) => pass!.count > 1);
+  assert.ok(passes.length > 2);
+  assert.deepEqual(
+    passes.map(({ through }) => through),
+    passes.map((_, index) => (index === 0 ? NOW : START)),
+  );
+  assert.deepEqual(budget.heldByTasks(), {});
 });
 
 test("a stream is in one pass, whether or not its source has mapped its fingerprint", () => {

@@ -23,7 +23,7 @@ const MAX_PASSES = 1 << 12;
 /** A scan with up to this fraction of a full pass needs no permit. Two full passes may run at once. */
 const PERMITS_PER_PASS = 8;
 
-interface PassContext {
+export interface PassContext {
   readonly memory: MemoryReservation;
   readonly signal?: AbortSignal | undefined;
   readonly listPermits?: ListPermits | undefined;
