@@ -36,7 +36,7 @@ import { addDiscoveredFields } from "./discover-fields.ts";
 import { RateLimiter } from "./rate-limit.ts";
 import { countDiscarded, countLinesAndBytes, countReceived } from "./received-metrics.ts";
 import { ingestionBlocked } from "./rejections.ts";
-import { COPIES_PER_REPLICA } from "./ring-pusher.ts";
+import { COPIES_PER_REPLICA, STREAM_OVERHEAD_BYTES } from "./ring-pusher.ts";
 import { StreamSharder, shardByTime } from "./shard-streams.ts";
 import { type ValidationResult, validate } from "./validate.ts";
 
@@ -93,8 +93,6 @@ const MAX_UNPACED_BYTES = 8 << 10;
 
 /** Besides its body, a push is in memory as decoded columns, and as a WAL record or gRPC message. */
 const DECODED_COPIES = 2;
-/** The memory of the objects and small arrays of one decoded stream. */
-const STREAM_OVERHEAD_BYTES = 800;
 
 /** Parsing this much of a label set takes about as long as decoding a row. */
 const LABEL_CHARS_PER_ROW = 32;

@@ -127,11 +127,25 @@ test("a hung ingester is skipped once its backlog is full, until it recovers", a
   const { pusher, attempts, clock } = await startPush({ a: accepts, b: accepts, c: () => resumed });
   const large = [pushStream({ n: "large" }, [[1n, "x".repeat(1 << 20)]])];
   for (let count = 0; count < 100; count++) await pusher.push(SINGLE_TENANT, large);
-  // Both counts include the push of `startPush`. Ingester c gets 16 more, which fill its 16 MiB
+  // Both counts include the push of `startPush`. Ingester c gets 16 more, whose copies fill its
   // backlog.
   assert.deepEqual([attempts.get("a"), attempts.get("c")], [101, 17]);
   resume();
   await clock.advance(0);
   await pusher.push(SINGLE_TENANT, large);
   assert.equal(attempts.get("c"), 18);
+});
+
+test("a backlog of short lines counts their labels, streams and calls", async () => {
+  const countSent = async (streams: readonly PushStream[]) => {
+    const { pusher, attempts } = await startPush({ a: accepts, b: accepts, c: hangs });
+    for (let count = 0; count < 2500; count++) await pusher.push(SINGLE_TENANT, streams);
+    return attempts.get("c")!;
+  };
+  const ofOneLine = await countSent(STREAMS.slice(0, 1));
+  assert.ok(ofOneLine > 1000 && ofOneLine < 2100, `${ofOneLine}`);
+  assert.ok((await countSent(STREAMS)) < 0.75 * ofOneLine);
+  assert.ok(
+    (await countSent([pushStream({ n: "x".repeat(10_000) }, [[1n, "x"]])])) < ofOneLine / 2,
+  );
 });

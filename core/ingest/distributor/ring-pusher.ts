@@ -8,12 +8,13 @@ import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import { streamToken } from "../../lib/labels/fingerprint.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";
 import type { PushStream } from "../../model/push.ts";
-import { countLineBytes } from "../../model/row-range.ts";
+import { countLineBytes, countRows } from "../../model/row-range.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { Pusher } from "../../ports/pusher.ts";
 import type { Ring, RingInstance } from "../../ports/ring.ts";
+import { countMetadataBytes } from "./received-metrics.ts";
 
 export interface RingPusherDeps {
   readonly ring: Ring;
@@ -34,20 +35,26 @@ export interface RingPusherDeps {
 
 /** The first retry delay, which doubles with each attempt. */
 const BACKOFF = { minMs: 100 };
-/** An ingester with a larger backlog is skipped, to bound memory. */
-const MAX_BACKLOG_BYTES = 16 << 20;
+/** An ingester whose backlog takes more memory is skipped. */
+const MAX_BACKLOG_BYTES = 64 << 20;
 /** The same applies once its backlog takes this fraction of the memory for pushes. */
 const MAX_BACKLOG_FRACTION = 1 / 3;
 /** The gRPC client copies a message to frame or compress it, and again to send it. */
 export const COPIES_PER_REPLICA = 2;
 /** A write in the background also keeps the push's body and the encoded message alive. */
 const BACKLOG_COPIES = 2 + COPIES_PER_REPLICA;
+/** The memory of the objects and small arrays of one decoded stream. */
+export const STREAM_OVERHEAD_BYTES = 800;
+/** A row's timestamp and lengths, in each copy. */
+const ROW_OVERHEAD_BYTES = 20;
+/** The memory of an open call, with its HTTP/2 stream. */
+const CALL_BYTES = 32 << 10;
 
 export class RingPusher implements Pusher {
   readonly #deps: RingPusherDeps;
   /**
-   * For each ingester, the bytes still in flight to it from pushes whose outcome is already
-   * decided.
+   * For each ingester, the memory of the writes still in flight to it from pushes whose outcome is
+   * already decided.
    */
   readonly #backlog = new Map<string, number>();
 
@@ -107,10 +114,10 @@ export class RingPusher implements Pusher {
     { instance: { id }, streams }: ReplicaWrite,
     sent: Promise<unknown>,
   ): Promise<void> {
-    const bytes = streams.reduce((sum, stream) => sum + countLineBytes(stream), 0);
+    const bytes = streams.reduce((sum, stream) => sum + estimateBacklogBytes(stream), CALL_BYTES);
     this.#backlog.set(id, (this.#backlog.get(id) ?? 0) + bytes);
     const memory = this.#deps.memory?.createReservation();
-    memory?.forceReserve(BACKLOG_COPIES * bytes);
+    memory?.forceReserve(bytes);
     await sent;
     memory?.close();
     const left = (this.#backlog.get(id) ?? 0) - bytes;
@@ -121,7 +128,7 @@ export class RingPusher implements Pusher {
   #isTooFarBehind({ id }: RingInstance): boolean {
     const bytes = this.#backlog.get(id) ?? 0;
     const limitBytes = this.#deps.memory?.limitBytes ?? Number.POSITIVE_INFINITY;
-    return bytes > MAX_BACKLOG_BYTES || BACKLOG_COPIES * bytes > MAX_BACKLOG_FRACTION * limitBytes;
+    return bytes > Math.min(MAX_BACKLOG_BYTES, MAX_BACKLOG_FRACTION * limitBytes);
   }
 
   #groupByReplica(
@@ -177,6 +184,12 @@ export class RingPusher implements Pusher {
       }
     }
   }
+}
+
+function estimateBacklogBytes(stream: PushStream): number {
+  const rowBytes =
+    countLineBytes(stream) + countMetadataBytes(stream) + ROW_OVERHEAD_BYTES * countRows(stream);
+  return STREAM_OVERHEAD_BYTES + BACKLOG_COPIES * (stream.labelText.length + rowBytes);
 }
 
 /**
