@@ -59,6 +59,12 @@ const WINDOW_BYTES = 1 << 20;
 const GZIP_ALGORITHM_ID = 2;
 const NO_COMPRESS_FLAG = 2;
 const MIN_COMPRESS_BYTES = 1024;
+/**
+ * grpc-js starts a compressor of this size for each message at once. When calls pile up at a stalled
+ * peer, the messages that are smaller than that are therefore sent as they are.
+ */
+const COMPRESSOR_BYTES = 256 << 10;
+const MAX_COMPRESSING_CALLS = 32;
 
 /**
  * Sends small messages uncompressed, because gzip would cost more than the rest of the call. gRPC
@@ -170,6 +176,7 @@ class GrpcPeer implements RpcPeer {
   readonly #client: Client;
   readonly #memory: MemoryHolder | undefined;
   readonly #calls = new Set<{ cancel(): void }>();
+  #unaryCalls = 0;
   #isClosed = false;
 
   constructor(client: Client, memory: MemoryHolder | undefined) {
@@ -181,14 +188,17 @@ class GrpcPeer implements RpcPeer {
     const { signal } = options;
     return new Promise((resolve, reject) => {
       if (signal?.aborted) return reject(signal.reason);
+      const skipsGzip =
+        this.#unaryCalls >= MAX_COMPRESSING_CALLS && request.length < COMPRESSOR_BYTES;
       const call = this.#client.makeUnaryRequest(
         path,
         toBuffer,
         toBytes,
         request,
         toMetadata(options),
-        toCallOptions(options),
+        toCallOptions(skipsGzip ? { ...options, isCompressed: true } : options),
         (error, response) => {
+          this.#unaryCalls--;
           reservation?.close();
           this.#calls.delete(call);
           signal?.removeEventListener("abort", cancel);
@@ -196,6 +206,7 @@ class GrpcPeer implements RpcPeer {
           else reject(signal?.aborted ? signal.reason : this.#translateError(error));
         },
       );
+      this.#unaryCalls++;
       const reservation = reserveOutgoing(request, this.#memory);
       const cancel = () => call.cancel();
       signal?.addEventListener("abort", cancel);

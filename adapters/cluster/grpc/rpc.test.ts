@@ -1,6 +1,9 @@
 /** Runs the shared RPC contract tests on gRPC over real sockets, with and without compression. */
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer, type ServerHttp2Stream } from "node:http2";
+import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { MemoryBudget } from "../../../core/lib/concurrency/memory-budget.ts";
 import { rpcContract } from "../../../core/ports/rpc.contract.ts";
@@ -36,6 +39,32 @@ for (const compression of ["none", "gzip"] as const) {
     };
   });
 }
+
+test("small calls that pile up are not all compressed at once", async () => {
+  const flags: number[] = [];
+  const server = createServer().on("stream", (stream: ServerHttp2Stream) => {
+    stream.once("data", (data: Buffer) => flags.push(data[0]!));
+    stream.on("end", () => {
+      const headers = { ":status": 200, "content-type": "application/grpc", "grpc-status": "14" };
+      stream.respond(headers, { endStream: true });
+    });
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const dialer = new GrpcDialer({ ...SIZE_LIMITS, compression: "gzip" });
+  const peer = dialer.connect(`127.0.0.1:${(server.address() as AddressInfo).port}`);
+  const countCompressed = async (sizes: number[]) => {
+    await Promise.allSettled(sizes.map((size) => peer.unary("/a.B/C", new Uint8Array(size))));
+    assert.equal(flags.length, sizes.length);
+    return flags.splice(0).filter(Boolean).length;
+  };
+  try {
+    assert.equal(await countCompressed([...Array(60).fill(2000), 1 << 20]), 33);
+    assert.equal(await countCompressed([2000, 10]), 1);
+  } finally {
+    peer.close();
+    server.close();
+  }
+});
 
 test("a slice of a message does not hold on to the message", () => {
   assert.equal(toBytes(Buffer.alloc(1 << 20)).slice(0, 10).buffer.byteLength, 10);
