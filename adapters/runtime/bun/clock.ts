@@ -19,6 +19,8 @@ let lastNs = 0n;
 const scheduler = new LoopScheduler({
   ticksMs: () => performance.now(),
   nextIteration: (callback) => setImmediate(callback),
+  // Ticks run before microtasks, unless a microtask has queued them.
+  afterMicrotasks: (callback) => queueMicrotask(() => process.nextTick(callback)),
 });
 
 export const systemClock: Clock = {

@@ -107,6 +107,48 @@ test("each loop iteration grants one whole slice, and an idle scheduler stops", 
   assert.equal(job.serviceMs, 3 * TIME_SLICE_MS);
 });
 
+/** Runs steps of some milliseconds, and returns their classes' initials, grouped by iteration. */
+async function runSteps(...steps: [job: Job, ms: number, count: number][]): Promise<string> {
+  const iterations: (() => void)[] = [];
+  const ticks: (() => void)[] = [];
+  let nowMs = 0;
+  const scheduler = new LoopScheduler({
+    ticksMs: () => nowMs,
+    nextIteration: (callback) => iterations.push(callback),
+    afterMicrotasks: (callback) => ticks.push(callback),
+  });
+  let order = "";
+  const add = async (job: Job, ms: number) => {
+    await scheduler.yield(job);
+    order += job.workClass[0];
+    nowMs += ms;
+  };
+  for (const [job, ms, count] of steps) for (let step = 0; step < count; step++) void add(job, ms);
+  for (const iterate of iterations) {
+    for (let next: typeof iterate | undefined = iterate; next !== undefined; next = ticks.pop()) {
+      next();
+      await Promise.resolve();
+    }
+    order += " ";
+  }
+  return order.trim();
+}
+
+test("short steps share a slice within their class, and are charged only their time", async () => {
+  const flush = newJob("flush");
+  const order = await runSteps([flush, TIME_SLICE_MS / 4, 6], [newJob("query"), TIME_SLICE_MS, 4]);
+  assert.equal(order, "q ffff q q ff q");
+  assert.equal(flush.serviceMs, 1.5 * TIME_SLICE_MS);
+});
+
+test("a class with long steps gets fewer turns, and all of them once it is alone", async () => {
+  const order = await runSteps(
+    [newJob("flush"), TIME_SLICE_MS, 8],
+    [newJob("query"), 6 * TIME_SLICE_MS, 4],
+  );
+  assert.equal(order, "q f f f f q f f f f q q");
+});
+
 test("owners take turns, however many new jobs one of them has", () => {
   const many = Array.from({ length: 5 }, (): [Job, string] => [
     { ...newJob("query"), owner: "a" },

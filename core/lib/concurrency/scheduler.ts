@@ -1,8 +1,8 @@
 /**
  * The scheduling policy for the event loop and for worker threads.
  *
- * The classes of work (ingest, flush, query, background) take turns in fixed proportions. Within a
- * class, owners (tenants, and their rules) take turns. Of one owner's jobs, the one that has used
+ * The classes of work (ingest, flush, query, background) share the time in fixed proportions. Within
+ * a class, owners (tenants, and their rules) take turns. Of one owner's jobs, the one that has used
  * the least time runs first, so short queries overtake long ones without needing a cost estimate.
  */
 
@@ -28,6 +28,9 @@ const CLASS_ROTATION: readonly WorkClass[] = [
   "ingest",
   "background",
 ];
+
+/** A longer step was probably interrupted by the garbage collector or the operating system. */
+const MAX_OVERRUN_MS = 25 * TIME_SLICE_MS;
 
 /** Every fourth turn of an owner is round-robin, so a stream of new jobs cannot starve an old one. */
 const ROUND_ROBIN_PERIOD = 4;
@@ -92,6 +95,8 @@ export class RunQueue<T> {
     query: new Map(),
     background: new Map(),
   };
+  /** The time that each class has used beyond its turns. */
+  readonly #overrunMs: Record<WorkClass, number> = { ingest: 0, flush: 0, query: 0, background: 0 };
   #rotation = 0;
   #size = 0;
 
@@ -125,8 +130,25 @@ export class RunQueue<T> {
   }
 
   take(): T | undefined {
-    if (this.isEmpty) return undefined;
-    const owners = this.#nextClass();
+    return this.isEmpty ? undefined : this.#takeFrom(this.#nextClass());
+  }
+
+  /** Takes an item for the rest of a job's turn: its own, or else one of its class. */
+  takeAfter(job: Job): T | undefined {
+    const owners = this.#classes[job.workClass];
+    const item = owners.get(job.owner)?.jobs.get(job)?.[0];
+    if (item === undefined) return owners.size === 0 ? undefined : this.#takeFrom(owners);
+    this.remove(job, item);
+    return item;
+  }
+
+  /** Has a class whose turn took longer than a time slice skip as many turns. */
+  chargeTurn(workClass: WorkClass, ms: number): void {
+    if (ms > TIME_SLICE_MS)
+      this.#overrunMs[workClass] += Math.min(ms - TIME_SLICE_MS, MAX_OVERRUN_MS);
+  }
+
+  #takeFrom(owners: Map<string | undefined, OwnerQueue<T>>): T | undefined {
     const [owner, queue] = owners.entries().next().value!;
     const { jobs } = queue;
     const isRoundRobin = ++queue.turns % ROUND_ROBIN_PERIOD === 0;
@@ -143,9 +165,11 @@ export class RunQueue<T> {
 
   #nextClass() {
     for (;;) {
-      const owners = this.#classes[CLASS_ROTATION[this.#rotation]!];
+      const workClass = CLASS_ROTATION[this.#rotation]!;
+      const owners = this.#classes[workClass];
       this.#rotation = (this.#rotation + 1) % CLASS_ROTATION.length;
-      if (owners.size > 0) return owners;
+      if (this.#overrunMs[workClass] >= TIME_SLICE_MS) this.#overrunMs[workClass] -= TIME_SLICE_MS;
+      else if (owners.size > 0) return owners;
     }
   }
 }
@@ -163,15 +187,23 @@ export interface EventLoop {
   ticksMs(): number;
   /** Calls back after due timers and ready sockets have been served. */
   nextIteration(callback: () => void): void;
+  /** Calls back in this iteration, once all promise reactions have run. */
+  afterMicrotasks?(callback: () => void): void;
+}
+
+interface Waiter {
+  readonly job: Job;
+  readonly resume: () => void;
 }
 
 /**
  * Grants one time slice per event loop iteration, so I/O waits for only one slice no matter how
- * many jobs are running.
+ * many jobs are running. A job that soon waits for I/O leaves the rest of the slice to its class.
+ * Otherwise the many short steps of a flush would each queue behind whole slices of queries.
  */
 export class LoopScheduler implements Scheduler {
   readonly #loop: EventLoop;
-  readonly #queue = new RunQueue<() => void>();
+  readonly #queue = new RunQueue<Waiter>();
   /** Undefined while no paced work has run in this iteration. */
   #sliceStartMs: number | undefined;
   #isScheduled = false;
@@ -189,11 +221,8 @@ export class LoopScheduler implements Scheduler {
   }
 
   yield(job: Job): Promise<void> {
-    return new Promise((resolve) => {
-      this.#queue.add(job, () => {
-        job.serviceMs += TIME_SLICE_MS;
-        resolve();
-      });
+    return new Promise((resume) => {
+      this.#queue.add(job, { job, resume });
       this.#schedule();
     });
   }
@@ -204,11 +233,25 @@ export class LoopScheduler implements Scheduler {
     this.#loop.nextIteration(() => {
       this.#isScheduled = false;
       this.#sliceStartMs = undefined;
-      const resume = this.#queue.take();
-      if (resume === undefined) return;
+      const waiter = this.#queue.take();
+      if (waiter === undefined) return;
       this.#sliceStartMs = this.#loop.ticksMs();
       this.#schedule();
-      resume();
+      this.#run(waiter, this.#sliceStartMs);
+    });
+  }
+
+  #run({ job, resume }: Waiter, startMs: number): void {
+    // This estimate stands if the loop cannot measure.
+    job.serviceMs += TIME_SLICE_MS;
+    resume();
+    this.#loop.afterMicrotasks?.(() => {
+      const nowMs = this.#loop.ticksMs();
+      job.serviceMs += nowMs - startMs - TIME_SLICE_MS;
+      const usedMs = nowMs - this.#sliceStartMs!;
+      const next = usedMs < TIME_SLICE_MS ? this.#queue.takeAfter(job) : undefined;
+      if (next === undefined) this.#queue.chargeTurn(job.workClass, usedMs);
+      else this.#run(next, nowMs);
     });
   }
 }
