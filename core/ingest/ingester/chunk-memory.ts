@@ -106,6 +106,7 @@ export class ChunkMemory {
   #nextReclaimMs = 0;
   #mustRewriteFiles = false;
   #unmeasuredBytes = 0;
+  #overheadBytes = 0;
   #nextCheckMs = 0;
   #measuredMs = Number.NEGATIVE_INFINITY;
   #relieving: Promise<void> | undefined;
@@ -158,11 +159,13 @@ export class ChunkMemory {
 
   /**
    * Whether pushes must wait. If the room is short only because of other holders, they wait just
-   * for a running spill, so that a slow query cannot hold them up.
+   * for a running spill, so that a slow query cannot hold them up. Within the minimum room they
+   * do not, since the descriptors of very many streams can exceed the limit whatever is spilled.
    */
   get isFull(): boolean {
     const { holder } = this;
     if (holder.usedBytes > holder.maxBytes) return true;
+    if (holder.usedBytes - this.#overheadBytes <= MIN_ROOM_FRACTION * holder.maxBytes) return false;
     return this.#relieving !== undefined && holder.availableBytes < 0;
   }
 
@@ -215,6 +218,7 @@ export class ChunkMemory {
     }
     this.#unmeasuredBytes = 0;
     this.#measuredMs = nowMs;
+    this.#overheadBytes = usage.overheadBytes;
     this.spilledBytes = usage.spilledBytes;
     this.openDiskBytes = usage.openDiskBytes;
     this.#reservation.resize(usage.overheadBytes + usage.dataBytes);
@@ -227,6 +231,8 @@ export class ChunkMemory {
    * for the store and never rejects. Concurrent callers share one run.
    */
   relieve(ceilingBytes = Number.POSITIVE_INFINITY): Promise<void> {
+    // The estimate is generous, and during a long run it would reach the maximum and reject pushes.
+    if (this.#relieving !== undefined && this.isMeasurementDue) this.measure();
     this.#relieving ??= this.#relieve(ceilingBytes)
       .catch(this.#logFailure)
       .finally(() => {
@@ -332,9 +338,12 @@ export class ChunkMemory {
       if (remainingBytes <= 0) break;
       remainingBytes -= size;
       chunk.bufferedSinceMs = undefined;
+      const bytesBefore = chunk.builder.memoryBytes;
       await chunk.builder.freeze({ defersJoin: this.isReplaying });
       stream.summary = undefined;
       await files?.add(chunk);
+      // Pushes may be waiting, and spilling very many chunks takes seconds.
+      this.release(Math.max(0, bytesBefore - chunk.builder.memoryBytes));
       await pacer.step();
     }
     await files?.finish();

@@ -89,6 +89,13 @@ export interface FlusherDeps extends FlushPolicyDeps {
   readonly meter: Meter;
 }
 
+interface BatchOptions {
+  readonly force: boolean;
+  readonly signal: AbortSignal | undefined;
+  /** All uploads share it. As new jobs they would always overtake spills and checkpoints. */
+  readonly pacer: Pacer;
+}
+
 /** The delays between the sweeps that wait for other replicas. */
 const POLL_BACKOFF = { minMs: 50, maxMs: 1000 };
 
@@ -106,6 +113,8 @@ export class Flusher {
   #progress = { stored: 0, due: 0 };
   /** The queued manual flush, if any. */
   #queuedFlush: Promise<void> | undefined;
+  #unfinishedFlushes = 0;
+  #queueLength = 0;
   /** The options of the queued background sweep, if any. */
   #queuedSweep: FlushOptions | undefined;
 
@@ -154,11 +163,27 @@ export class Flusher {
 
   /** Queues a flush of everything. Calls made before it starts share it. */
   flush(): Promise<void> {
-    this.#queuedFlush ??= this.#lastTask.then(() => {
-      this.#queuedFlush = undefined;
-      return this.sweep({ force: true });
-    });
+    this.#queuedFlush ??= this.#flushInTurn();
     return this.#queuedFlush;
+  }
+
+  async #flushInTurn(): Promise<void> {
+    this.#unfinishedFlushes++;
+    this.#reportQueue();
+    try {
+      await this.#lastTask;
+      this.#queuedFlush = undefined;
+      await this.sweep({ force: true });
+    } finally {
+      this.#unfinishedFlushes--;
+      this.#reportQueue();
+    }
+  }
+
+  /** Scripts take a length of 0 for the end of their flush, which may not even have begun. */
+  #reportQueue(length = this.#queueLength): void {
+    this.#queueLength = length;
+    updateFlushQueueGauges(this.#deps.meter, Math.max(length, this.#unfinishedFlushes));
   }
 
   /** Uploads the index of the flushed chunks now. Returns whether there were any. */
@@ -176,7 +201,7 @@ export class Flusher {
   /** Returns the number of urgent chunks that are left to other replicas. */
   async #sweep(options: FlushOptions, isForced = options.force ?? false): Promise<number> {
     const { force = false, isUrgent = force, uploadIndex, keepStreams, signal } = options;
-    const { instances, earlyFlush, onIndexed, clock, logger, settings, meter } = this.#deps;
+    const { instances, earlyFlush, onIndexed, clock, logger, settings } = this.#deps;
     const pacer = new Pacer(clock, undefined, "flush");
     earlyFlush.clear();
     const onEmptyStream = keepStreams
@@ -219,7 +244,7 @@ export class Flusher {
     else await releaseExpired();
     if (hasReleased) this.#deps.onSwept();
     this.sharing?.log.evict();
-    if (this.sharing !== undefined) updateFlushQueueGauges(meter, state.urgentCount);
+    if (this.sharing !== undefined) this.#reportQueue(state.urgentCount);
     // A checkpoint after each poll would write the waiting chunks over and over.
     this.#needsCheckpoint ||= (isUploadDue && uploaded) || (isForced && hasAdopted);
     if (this.#needsCheckpoint && state.urgentCount === 0) {
@@ -262,17 +287,18 @@ export class Flusher {
   /** Flushes streams concurrently and returns the errors. */
   async #flushAll(
     streams: readonly DueStream[],
-    { force, signal, pacer }: { force: boolean; signal: AbortSignal | undefined; pacer: Pacer },
+    { force, signal, pacer }: BatchOptions,
   ): Promise<unknown[]> {
-    const { settings, meter } = this.#deps;
+    const { settings } = this.#deps;
     const failures: unknown[] = [];
     const flush = async (candidate: DueStream) => {
       // Several flushes start at once, and encoding a full chunk takes milliseconds.
       if (largestUnflushedChunkBytes(candidate) >= YIELD_BYTES) await pacer.yield();
-      await this.#flushStream(candidate, force, signal).catch((error) => failures.push(error));
+      await this.#flushStream(candidate, { force, signal, pacer }).catch((error) =>
+        failures.push(error),
+      );
       this.#progress.stored++;
-      updateFlushQueueGauges(meter, this.#progress.due - this.#progress.stored);
-      await pacer.step();
+      this.#reportQueue(this.#progress.due - this.#progress.stored);
     };
     await forEachConcurrent(streams, flush, {
       concurrency: settings.concurrentFlushes,
@@ -285,8 +311,7 @@ export class Flusher {
 
   async #flushStream(
     { instance, stream, chunks: candidates = stream.chunks }: DueStream & Partial<DueChunks>,
-    force: boolean,
-    signal: AbortSignal | undefined,
+    { force, signal, pacer }: BatchOptions,
   ): Promise<void> {
     const { tenant } = instance;
     const { logger, meter, clock } = this.#deps;
@@ -310,6 +335,7 @@ export class Flusher {
         { instance, stream, chunk },
         this.#deps.sink,
         clock,
+        pacer,
       );
       chunk.storedAs = ref;
       if (chunk.history !== undefined) chunk.history.storedAs = ref;
@@ -420,11 +446,11 @@ async function putChunk(
   { instance, stream, chunk }: StreamChunk,
   sink: ChunkSink,
   clock: Clock,
+  pacer = new Pacer(clock, undefined, "flush"),
 ): Promise<PutChunkResult> {
   const { tenant } = instance;
   const { fingerprint, labels } = stream;
   const startMs = clock.ticksMs();
-  const pacer = new Pacer(clock, undefined, "flush");
   const { bytes: chunkBytes, stored: builder } = await chunk.builder.encode(() => pacer.step());
   await pacer.step();
   const { minTime, maxTime } = builder.bounds();

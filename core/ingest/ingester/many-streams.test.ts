@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
+import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
 import { createLabels, labelValue, printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
@@ -49,7 +50,12 @@ class BusyClock extends SimClock {
   }
 }
 
-async function setup(clock: SimClock, sink: ChunkSink, disk?: SimDisk) {
+async function setup(
+  clock: SimClock,
+  sink: ChunkSink,
+  disk?: SimDisk,
+  deps: Partial<Ingester["deps"]> = {},
+) {
   const ingester = new Ingester({
     settings: { ...DEFAULT_INGESTER, chunkEncoding: "none" },
     schema: SIM_SCHEMA,
@@ -58,6 +64,7 @@ async function setup(clock: SimClock, sink: ChunkSink, disk?: SimDisk) {
     clock,
     logger: NOOP_LOGGER,
     meter: NOOP_METER,
+    ...deps,
   });
   const lifecycle = new IngesterLifecycle(ingester, sink, disk);
   await lifecycle.start();
@@ -144,6 +151,39 @@ test("a slow flush reports its progress and continues", async () => {
   await clock.advance(1);
   assert.equal(await rest, "done");
   assert.equal(countStreamsInMemory(), 0);
+});
+
+test("the flush queue is empty only once a requested flush has uploaded its index", async () => {
+  const gauges = new Map<string, number>();
+  const meter = { ...NOOP_METER, gauge: (name: string, value: number) => gauges.set(name, value) };
+  const lengths: (number | undefined)[] = [];
+  const record = async () => void lengths.push(gauges.get("loki_ingester_flush_queue_length"));
+  const sink = { put: async () => {}, uploadIndex: record };
+  const { lifecycle, push } = await setup(new SimClock(), sink, undefined, { meter });
+  await push([1, 2, 3]);
+  await Promise.all([lifecycle.flush(1), record()]);
+  await record();
+  assert.deepEqual(lengths, [1, 1, 0]);
+});
+
+test("pushes wait for a spill only if the lines exceed their minimum room", async () => {
+  const budget = new MemoryBudget(16 << 20);
+  const sink = { put: async () => {}, uploadIndex: async () => {} };
+  const { ingester, push } = await setup(new SimClock(), sink, new SimDisk(), {
+    memoryBudget: budget,
+  });
+  const { memory } = ingester;
+  await push(numberRange(0, 2000));
+  await memory.idle;
+  budget.holder("untracked").createReservation().forceReserve(budget.capacityBytes);
+  const spilling = memory.relieve(0);
+  assert.ok(memory.holder.availableBytes < 0);
+  assert.equal(memory.isFull, false);
+  memory.reserve(memory.holder.maxBytes / 4);
+  assert.equal(memory.isFull, true);
+  void memory.relieve();
+  assert.equal(memory.isFull, false, "the estimate is corrected during the spill");
+  await spilling;
 });
 
 test("checkpoints and flushes yield every few milliseconds", async () => {
