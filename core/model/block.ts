@@ -82,6 +82,8 @@ export interface StreamId {
    * unassigned.
    */
   cachedNumber?: number;
+  /** The result of `hashLabels32`, if the source keeps it. */
+  readonly hash32?: number;
   /** Set if the stream outlives queries, and its labels already count against the memory budget. */
   readonly ownsLabels?: boolean;
   /** Set if `labels` is parsed from this canonical text on first use. The stream has no other data. */

@@ -26,10 +26,13 @@ export function computeUnroundedVolume(
     let bytes = 0;
     for (const { builder, indexed } of stream.chunks) {
       if ((indexed && !all) || builder.rows === 0) continue;
-      const { minTime, maxTime } = builder.bounds();
-      if (maxTime < from || minTime >= through) continue;
-      const bounds = { fromMs: nsToMs(minTime), throughMs: nsToMsCeil(maxTime) };
-      const share = overlapFraction(bounds, fromMs, throughMs);
+      let share = 1;
+      if (builder.firstMs <= fromMs + 1 || builder.lastMs >= throughMs) {
+        const { minTime, maxTime } = builder.bounds();
+        if (maxTime < from || minTime >= through) continue;
+        const bounds = { fromMs: nsToMs(minTime), throughMs: nsToMsCeil(maxTime) };
+        share = overlapFraction(bounds, fromMs, throughMs);
+      }
       chunks++;
       entries += Math.floor(builder.rows * share);
       bytes += Math.floor(builder.uncompressedSize * share);

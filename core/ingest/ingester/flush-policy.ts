@@ -33,6 +33,7 @@ export function flushReason(
   if (force) return "forced";
   if (chunk.closed) return chunk.closeReason ?? "full";
   if (nowMs - chunk.lastUpdatedMs > settings.chunkIdlePeriodMs) return "idle";
+  if (chunk.builder.lastMs - chunk.builder.firstMs + 1 < settings.maxChunkAgeMs) return undefined;
   const { minTime, maxTime } = chunk.builder.bounds();
   if (Number(maxTime - minTime) > settings.maxChunkAgeMs * 1e6) return "max_age";
   return undefined;

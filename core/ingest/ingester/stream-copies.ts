@@ -36,7 +36,10 @@ const STREAMS_PER_STEP = 256;
 const COPY_BYTES = 100;
 const SNAPSHOT_BYTES = 100;
 
-/** `admit` gets the number of selected streams before any is listed, and may throw. */
+/**
+ * The range must consist of whole milliseconds. `admit` gets the number of selected streams before any
+ * is listed, and may throw.
+ */
 export async function listCopies(
   ingester: Ingester,
   select: Select,
@@ -48,7 +51,9 @@ export async function listCopies(
   if (instance === undefined) return [];
   const ownership = ingester.ownership;
   ownership?.refresh();
-  const fromMs = Math.floor(nsToMsCeil(from) / ALIGNMENT_MS) * ALIGNMENT_MS;
+  const firstMs = nsToMsCeil(from);
+  const lastMs = nsToMsCeil(through - 1n);
+  const fromMs = Math.floor(firstMs / ALIGNMENT_MS) * ALIGNMENT_MS;
   const endMs = Math.ceil((nsToMsCeil(through) + 1) / ALIGNMENT_MS) * ALIGNMENT_MS;
   const streams = selectStreams(instance, select);
   admit?.(streams.length);
@@ -57,16 +62,15 @@ export async function listCopies(
   for (let position = 0; position < streams.length; position++) {
     if (position % STREAMS_PER_STEP === STREAMS_PER_STEP - 1) await pacer.step();
     const stream = streams[position]!;
-    // Starting from the fingerprint keeps apart the streams that share a token and their lines.
-    let a = Number(BigInt.asIntN(32, stream.fingerprint));
+    // Starting from the hash keeps apart the streams that share a token and their lines.
+    let a = stream.hash32;
     let b = 0;
     let rows = 0;
     let hasDigests = true;
     for (const { builder, digests, expiresMs = Infinity } of stream.chunks) {
       // Sweeps release a chunk at different times on each replica, but all leave it out from now on.
       if (builder.rows === 0 || expiresMs < nowMs) continue;
-      const { minTime, maxTime } = builder.bounds();
-      if (maxTime >= from && minTime < through) rows += builder.rows;
+      if (builder.lastMs >= firstMs && builder.firstMs <= lastMs) rows += builder.rows;
       const digest = digests?.sumOverlapping(fromMs, endMs);
       hasDigests &&= digest !== undefined;
       a = (a + (digest?.a ?? 0)) | 0;

@@ -6,6 +6,7 @@ import { getViews } from "../../lib/bytes/block-views.ts";
 import { joinHalves } from "../../lib/bytes/timestamp-lanes.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { TokenBucket } from "../../lib/concurrency/token-bucket.ts";
+import { hashLabels32 } from "../../lib/labels/stream-pass.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import type { Labels } from "../../model/labels.ts";
@@ -44,6 +45,7 @@ export class Stream implements StreamId {
   readonly labels: Labels;
   readonly labelText: string;
   readonly fingerprint: bigint;
+  readonly hash32: number;
   /** A slot in which `StreamInterner` caches this stream's number; 0 if unassigned. */
   cachedNumber = 0;
   readonly chunks: MemChunk[] = [];
@@ -91,6 +93,7 @@ export class Stream implements StreamId {
     this.labels = id.labels;
     this.labelText = id.labelText;
     this.fingerprint = id.fingerprint;
+    this.hash32 = hashLabels32(id);
   }
 
   get ownsLabels(): boolean {

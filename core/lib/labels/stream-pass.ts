@@ -15,10 +15,15 @@ export function filterPass<T>(
 ): T[] {
   if (pass === undefined || pass.count <= 1) return items;
   return items.filter((item) => {
-    HASH[0] = hashLabels(getStream(item));
-    // Shards divide the high half, so the passes of one shard are even too.
-    return HASH_HALVES[0]! % pass.count === pass.index;
+    const stream = getStream(item);
+    return ((stream.hash32 ?? hashLabels32(stream)) >>> 0) % pass.count === pass.index;
   });
+}
+
+/** Returns the low half of the hash. Shards divide the high half, so their passes are even too. */
+export function hashLabels32(stream: StreamId): number {
+  HASH[0] = hashLabels(stream);
+  return HASH_HALVES[0]! | 0;
 }
 
 /** Throws TooManyStreams if the pass must be divided. */

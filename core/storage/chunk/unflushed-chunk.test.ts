@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { blockToRows, rowsToBlock, type TestRow } from "../../../fixtures/chunk/rows.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
+import { sumRows } from "../../model/block.ts";
+import { nsToMsCeil } from "../../model/time.ts";
 import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import { settle } from "../../sim/clock.ts";
@@ -66,6 +68,7 @@ for (const isOrdered of [true, false]) {
         if (random.chance(0.05)) snapshots.push([chunk.handles(), plain.handles()]);
         if (random.chance(0.03)) chunk = UnflushedChunk.fromCheckpoint(await save(chunk), options);
         assert.deepEqual(chunk.bounds(), plain.bounds());
+        assert.equal(chunk.rows, sumRows(chunk.handles()));
       }
       const expected = await readRows(plain.handles());
       // Loki and earlier releases restore each part as a chunk.
@@ -90,6 +93,18 @@ for (const isOrdered of [true, false]) {
     }
   });
 }
+
+test("the cached bounds in milliseconds follow appends, spills and checkpoints", async () => {
+  const random = new Random(1);
+  let chunk = new UnflushedChunk(OPTIONS);
+  for (let row = 1; row <= 300; row++) {
+    chunk.append(rowsToBlock([createRow(random, 250_000 * random.int(-row, row))]), 0);
+    if (random.chance(0.2)) await spill(chunk);
+    if (random.chance(0.05)) chunk = UnflushedChunk.fromCheckpoint(await save(chunk), OPTIONS);
+    const { minTime, maxTime } = chunk.bounds();
+    assert.deepEqual([chunk.firstMs, chunk.lastMs], [minTime, maxTime].map(nsToMsCeil));
+  }
+});
 
 test("a chunk that is frozen after every row has few parts", async () => {
   const chunk = new UnflushedChunk({ ...OPTIONS, blockSize: 1 << 18 });

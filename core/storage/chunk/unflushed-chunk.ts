@@ -9,6 +9,7 @@
 import { BufferLease } from "../../lib/bytes/buffer-pool.ts";
 import type { Block } from "../../model/block.ts";
 import type { ReadLease } from "../../model/read-lease.ts";
+import { nsToMsCeil } from "../../model/time.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import { ChunkBuilder, type ChunkOptions, type MaybeYield } from "./builder.ts";
 import { type ChunkCheckpoint, encodeEmptyHead } from "./checkpoint.ts";
@@ -57,6 +58,13 @@ export class UnflushedChunk {
   /** The bytes of rows at which the size is checked next; 0 before the first freeze. */
   #nextCheckBytes = 0;
   #mayHavePartsInMemory = false;
+  /**
+   * Every sweep and broad query asks each chunk for these, and computing them visits five objects.
+   * `#lastMs` is NaN while the bounds are stale.
+   */
+  #rows = 0;
+  #firstMs = Number.NaN;
+  #lastMs = Number.NaN;
   #state: "new" | "encoding" | "encoded" | "released" = "new";
 
   constructor(options: ChunkOptions) {
@@ -77,9 +85,11 @@ export class UnflushedChunk {
     const chunk = new UnflushedChunk({ ...defaults, format: table.format >= 4 ? 4 : 3, encoding });
     if (!last.isPart) chunk.#buffer = ChunkBuilder.fromCheckpoint(last, defaults);
     const parts = saved.filter(({ isPart }) => isPart);
-    if (parts.length === 0) return chunk;
-    chunk.#setParts(parts.map(({ data }) => new ChunkPart(data.slice())));
-    chunk.#planSizeCheck();
+    if (parts.length > 0) {
+      chunk.#setParts(parts.map(({ data }) => new ChunkPart(data.slice())));
+      chunk.#planSizeCheck();
+    }
+    chunk.#countRows();
     return chunk;
   }
 
@@ -98,7 +108,7 @@ export class UnflushedChunk {
   }
 
   get rows(): number {
-    return (this.#parts?.rows ?? 0) + (this.#frozen?.rows ?? 0) + (this.#buffer?.rows ?? 0);
+    return this.#rows;
   }
 
   /** Counted like `HeadBlock.size`. */
@@ -150,12 +160,23 @@ export class UnflushedChunk {
     const buffered = this.#buffer?.rows ? this.#buffer.bounds() : undefined;
     if (buffered !== undefined && this.#nextCheckBytes === 0) return buffered;
     const parts = this.#parts;
-    // Most chunks of a large ingester are in this state, and every sweep and query asks for them.
+    // Most chunks of a large ingester are in this state.
     if (parts !== undefined && buffered === undefined && this.#frozen === undefined)
       return { minTime: parts.minTime, maxTime: parts.maxTime };
     const others = this.#frozen === undefined ? [] : [this.#frozen.bounds()];
     if (buffered !== undefined) others.push(buffered);
     return computeTimeBounds(others, this.#parts);
+  }
+
+  /** The bounds in milliseconds, both rounded up. The chunk must not be empty. */
+  get firstMs(): number {
+    this.#updateMsBounds();
+    return this.#firstMs;
+  }
+
+  get lastMs(): number {
+    this.#updateMsBounds();
+    return this.#lastMs;
   }
 
   /** Whether the row fits. If not, the caller starts a new chunk. */
@@ -177,7 +198,10 @@ export class UnflushedChunk {
 
   /** Only a duplicate within the buffer's head is detected. Readers and `encode` drop the others. */
   append(rows: Block, row: number, end?: number): "appended" | "duplicate" {
-    return this.#ensureBuffer().append(rows, row, end);
+    const outcome = this.#ensureBuffer().append(rows, row, end);
+    if (outcome === "appended") this.#rows++;
+    this.#lastMs = Number.NaN;
+    return outcome;
   }
 
   /** Returns handles for all blocks, in the order of their rows' arrival. */
@@ -265,6 +289,17 @@ export class UnflushedChunk {
     return this.#buffer;
   }
 
+  #countRows(): void {
+    this.#rows = (this.#parts?.rows ?? 0) + (this.#frozen?.rows ?? 0) + (this.#buffer?.rows ?? 0);
+  }
+
+  #updateMsBounds(): void {
+    if (!Number.isNaN(this.#lastMs)) return;
+    const { minTime, maxTime } = this.bounds();
+    this.#firstMs = nsToMsCeil(minTime);
+    this.#lastMs = nsToMsCeil(maxTime);
+  }
+
   #setParts(list: readonly ChunkPart[]): void {
     this.#parts = new PartList(list, this.#options);
     this.#mayHavePartsInMemory = true;
@@ -319,6 +354,8 @@ export class UnflushedChunk {
     joined.cut();
     await joined.settle();
     this.#setParts(list.slice(0, first).concat(toPart(joined)));
+    // The copy has dropped duplicates.
+    this.#countRows();
   }
 
   async #assemble(maybeYield?: MaybeYield): Promise<ChunkBuilder> {

@@ -10,7 +10,7 @@
 import { ReaderLost } from "../../../model/errors.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { getOrInsert } from "../../../model/maps.ts";
-import type { RemoteReader, Span, StreamWindow } from "../../../ports/log-source.ts";
+import type { RemoteReader, RemoteSpan, Span, StreamWindow } from "../../../ports/log-source.ts";
 import type { PartialResult } from "../operators/partial-aggregate.ts";
 import { isConsistent } from "../operators/range/packed-series.ts";
 import { decodeMessage, encodeMessage } from "../plan/message.ts";
@@ -35,6 +35,12 @@ export class Pushdown {
    */
   claimWindows(input: SpansInOrder): SpansInOrder {
     const { stream, spans } = input;
+    // Most streams have one chunk, in one ingester.
+    const only = spans.length === 1 ? pushdownTarget(spans[0]!.span) : undefined;
+    if (only !== undefined) {
+      this.#addWindow(only, spans[0]!);
+      return { stream, spans: [] };
+    }
     if (spans.every(({ span }) => pushdownTarget(span) === undefined)) return input;
     const localSpans = spans.filter(({ span }) => pushdownTarget(span) === undefined);
     const targets = spans.flatMap(({ span }) => pushdownTarget(span) ?? []);
@@ -46,15 +52,17 @@ export class Pushdown {
       const otherIntervals = mergeIntervals(
         spans.filter((span) => !isFromReader(span)).map(widenToWholeMs),
       );
-      for (const { low, high } of subtractIntervals(mergeIntervals(readerSpans), otherIntervals)) {
-        const windows = getOrInsert(this.#windows, remote.reader, () => []);
-        windows.push({ stream: remote.stream, minTime: low, maxTime: high });
-      }
+      for (const bounds of subtractIntervals(mergeIntervals(readerSpans), otherIntervals))
+        this.#addWindow(remote, bounds);
       for (const span of readerSpans)
         for (const bounds of otherIntervals)
           localSpans.push(...clipSpan(span, bounds).map(fetchableSpan));
     }
     return { stream, spans: localSpans.sort(byLow) };
+  }
+
+  #addWindow({ reader, stream }: NonNullable<RemoteSpan["pushdown"]>, { low, high }: ScanBounds) {
+    getOrInsert(this.#windows, reader, () => []).push({ stream, minTime: low, maxTime: high });
   }
 
   /** Starts the partial aggregation of the claimed windows on all readers concurrently. */

@@ -28,7 +28,6 @@ import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { waitAtMost } from "../../../lib/concurrency/timeout.ts";
 import { hashLabels } from "../../../lib/labels/stream-interner.ts";
-import { filterPass } from "../../../lib/labels/stream-pass.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
 import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
@@ -158,8 +157,7 @@ class Snapshot {
     for (; first + summariesPerMessage < copies.length; first += summariesPerMessage)
       yield { summaries: encodeSummaries(copies.slice(first, first + summariesPerMessage)) };
     const status = getStatus?.();
-    const { select } = this.#scan;
-    const chunks = filterPass(uploaded?.list(select) ?? [], select.pass, (chunk) => chunk);
+    const chunks = uploaded?.list(this.#scan.select) ?? [];
     const chunksPerMessage = Math.floor(MESSAGE_BYTES / FLUSHED_BYTES);
     while (chunks.length > chunksPerMessage)
       yield { flushed: encodeFlushed(chunks.splice(-chunksPerMessage)) };

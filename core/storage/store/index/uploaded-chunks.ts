@@ -5,8 +5,9 @@
 
 import { labelValue, printLabels } from "../../../lib/labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../../lib/labels/matcher.ts";
-import { type Labels, METRIC_NAME } from "../../../model/labels.ts";
-import { getOrInsert, groupBy } from "../../../model/maps.ts";
+import { filterPass } from "../../../lib/labels/stream-pass.ts";
+import { METRIC_NAME } from "../../../model/labels.ts";
+import { groupBy } from "../../../model/maps.ts";
 import { periodAt, type Schema } from "../../../model/schema.ts";
 import { storedTenant } from "../../../model/tenant.ts";
 import { nsToMs } from "../../../model/time.ts";
@@ -27,7 +28,7 @@ export interface UploadedChunksDeps {
 }
 
 interface Upload {
-  readonly chunks: readonly IndexEntry[];
+  readonly chunks: IndexEntry[];
   /** When the upload finished by the monotonic clock, or Infinity while it is in progress. */
   doneMs: number;
   /** The same list as `chunks`, if they are those of other replicas. */
@@ -150,7 +151,7 @@ export class UploadedChunks implements ChunkSink {
     this.#uploads.push({ chunks, doneMs: toTicksMs(clock, doneUnixMs) });
   }
 
-  /** Returns the matching chunks that overlap the time range. */
+  /** Returns the matching chunks of the pass that overlap the time range. */
   list(select: Select): IndexEntry[] {
     return [...this.#matching(select)];
   }
@@ -177,20 +178,19 @@ export class UploadedChunks implements ChunkSink {
     });
   }
 
-  *#matching({ tenant, matchers, from, through }: Select): Generator<IndexEntry> {
+  *#matching({ tenant, matchers, from, through, pass }: Select): Generator<IndexEntry> {
     const compiled = matchers.filter(({ name }) => name !== METRIC_NAME).map(compileMatcher);
     const fromMs = nsToMs(from);
     const throughMs = nsToMs(through);
-    const matchCache = new Map<Labels, boolean>();
     const oldestMs = this.#deps.clock.ticksMs() - INDEX_PROPAGATION_MS;
     for (const { chunks, doneMs } of this.#uploads) {
       // Skip expired uploads. The compactor may have rewritten their chunks, and reporting the
       // originals would expose deleted lines.
       if (doneMs < oldestMs) continue;
-      for (const chunk of chunks) {
+      for (const chunk of filterPass(chunks, pass, (entry) => entry)) {
         const { tenant: owner, ref, labels } = chunk;
         if (owner !== tenant || ref.fromMs > throughMs || ref.throughMs < fromMs) continue;
-        if (getOrInsert(matchCache, labels, () => matchesAll(compiled, labels))) yield chunk;
+        if (matchesAll(compiled, labels)) yield chunk;
       }
     }
   }
