@@ -110,15 +110,18 @@ export function encodeCheckpointSeries(
 /** A checkpoint has millions of nested messages, for which a writer each would dominate its cost. */
 const smallMessage = new ByteWriter();
 const scalarFields = new ByteWriter();
+const NOT_FLUSHED = new ByteWriter();
+writeTimestamp(NOT_FLUSHED, CHUNK_FIELD.flushedAt, GO_ZERO_TIME);
 
 function writeChunk(out: ByteWriter, chunk: CheckpointChunk): void {
   scalarFields.reset();
   writeTimestamp(scalarFields, CHUNK_FIELD.from, chunk.from);
   writeTimestamp(scalarFields, CHUNK_FIELD.to, chunk.to);
-  writeTimestamp(scalarFields, CHUNK_FIELD.flushedAt, chunk.flushedAt ?? GO_ZERO_TIME);
+  if (chunk.flushedAt === undefined) scalarFields.append(NOT_FLUSHED);
+  else writeTimestamp(scalarFields, CHUNK_FIELD.flushedAt, chunk.flushedAt);
   writeTimestamp(scalarFields, CHUNK_FIELD.lastUpdated, chunk.lastUpdated);
   for (const flag of ["closed", "synced", "isPart", "continues"] as const)
-    if (chunk[flag]) writeInt64(scalarFields, CHUNK_FIELD[flag], 1n);
+    if (chunk[flag]) writeInt(scalarFields, CHUNK_FIELD[flag], 1);
   out.uvarint(bytesFieldTag(SERIES_FIELD.chunks));
   out.uvarint(scalarFields.size + sizeOfBytes(chunk.data) + sizeOfBytes(chunk.head));
   out.append(scalarFields);
@@ -141,6 +144,13 @@ function writeInt64(out: ByteWriter, field: number, value: bigint): void {
   if (value === 0n) return;
   out.uvarint((field << 3) | WIRE.varint);
   out.uvarint64(value);
+}
+
+function writeInt(out: ByteWriter, field: number, value: number): void {
+  if (value === 0) return;
+  out.uvarint((field << 3) | WIRE.varint);
+  if (value > 0) out.uvarint(value);
+  else out.uvarint64(BigInt(value));
 }
 
 function writeString(out: ByteWriter, field: number, value: string): void {
@@ -243,10 +253,15 @@ function readLabel(field: ProtoReader): Label {
 
 /** google.protobuf.Timestamp: seconds, which may be negative, and nanoseconds, which may not. */
 function writeTimestamp(out: ByteWriter, field: number, time: bigint): void {
-  const nanos = ((time % SECOND) + SECOND) % SECOND;
+  let seconds = Number(time / SECOND);
+  let nanos = Number(time % SECOND);
+  if (nanos < 0) {
+    seconds--;
+    nanos += 1e9;
+  }
   smallMessage.reset();
-  writeInt64(smallMessage, 1, (time - nanos) / SECOND);
-  writeInt64(smallMessage, 2, nanos);
+  writeInt(smallMessage, 1, seconds);
+  writeInt(smallMessage, 2, nanos);
   writeMessage(out, field, smallMessage);
 }
 
