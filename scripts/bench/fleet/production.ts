@@ -27,6 +27,8 @@ const POD_SECONDS = 6 * 3600;
 const REFRESHES = 2;
 const REFRESH_INTERVAL_MS = 5000;
 const MEMORY_SAMPLE_MS = 250;
+/** A scrape visits every stream, so frequent ones would slow the flush that they watch. */
+const SCRAPE_PAUSE_MS_PER_STREAM = 0.05;
 const PROGRESS_INTERVAL_MS = 15_000;
 /** VictoriaLogs shows a line up to a second after it has acknowledged it. */
 const SETTLE_MS = 2000;
@@ -71,8 +73,10 @@ export async function measureProduction(
   const bucket = plan.hasRoles ? new SlowS3() : undefined;
   const getLimitMib = (member: string) =>
     plan.hasRoles ? REFERENCE_LIMITS_MIB[member.replace(/-\d+$/, "")] : plan.limitMib;
-  // These periods are in real time, and so must pass as fast as the load does.
-  const scale = (seconds: number) => `${Math.round((1000 * seconds) / plan.speed)}ms`;
+  // These periods are in real time, and so must pass as fast as the load does. A load in batches
+  // only prepares the phases at the real pace, which should not have many times the periodic work.
+  const speed = plan.batchSeconds > 1 ? 1 : plan.speed;
+  const scale = (seconds: number) => `${Math.round((1000 * seconds) / speed)}ms`;
   const settings = {
     ingester: {
       // A quiet stream must not turn idle in the phases at the real pace, unless the load needs that.
@@ -299,10 +303,18 @@ class ProductionRun {
   async #flush(): Promise<void> {
     const flushOne = async (url: string) => {
       await timeRequest(url, "POST");
-      await waitUntil(`${url} is done`, async () => {
+      const readQueue = async () => {
         const metrics = await (await fetch(new URL("/metrics", url))).text();
-        return !/^loki_ingester_flush_queue_length [1-9]/m.test(metrics);
-      });
+        return Number(/^loki_ingester_flush_queue_length (.+)/m.exec(metrics)?.[1] ?? 0);
+      };
+      for (let length = await readQueue(); length > 0; ) {
+        const before = length;
+        await waitUntil(`${url} makes progress`, async () => {
+          await Bun.sleep(SCRAPE_PAUSE_MS_PER_STREAM * this.#plan.streams);
+          length = await readQueue();
+          return length !== before;
+        });
+      }
     };
     await Promise.all(this.#server.flushUrls.map(flushOne));
   }
