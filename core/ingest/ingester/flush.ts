@@ -232,9 +232,10 @@ export class Flusher {
       this.#retained.add({ ...stream, chunk }, indexedMs);
       hasAdopted = true;
     };
-    const state = { pacer, onStored, unreachable: new Set<string>(), urgentCount: 0 };
+    const state = { pacer, onStored, unreachable: new Set<string>(), urgentCount: 0, deferred: [] };
     for (const batch of splitFlushBatches(due, settings)) {
       if (signal?.aborted) break;
+      await this.sharing?.revisitDeferred(state);
       const shared = await this.#selectOwnUploads(batch, { force, isUrgent }, state);
       failures.push(...(await this.#flushAll(shared ?? batch, { force, signal, pacer })));
       if (this.#isUnindexedLimitReached()) await upload();

@@ -56,6 +56,8 @@ export interface SweepState {
   readonly onStored: (stream: DueStream, chunk: MemChunk, indexedMs: number) => void;
   /** The number of urgent chunks that another replica is about to store. */
   urgentCount: number;
+  /** The streams that may still wait for other replicas, in the order of the monotonic times of asking. */
+  readonly deferred: { readonly streams: readonly DueStream[]; readonly askedMs: number }[];
 }
 
 interface Findings {
@@ -70,6 +72,8 @@ type StreamRequest = MessageOf<typeof STORED_CHUNKS_REQUEST>["streams"][number];
 const CALL_TIMEOUT_MS = 5000;
 /** Sweeps may be far more frequent than the index uploads that a chunk waits for. */
 const MIN_ASK_INTERVAL_MS = 15_000;
+/** Well below the time for which the other replica retains a chunk that it has indexed. */
+const REVISIT_INTERVAL_MS = 45_000;
 const REQUEST_BYTES = 256 << 10;
 const STREAM_OVERHEAD_BYTES = 200;
 /** An urgent chunk waits only while the other replica keeps uploading, and at most this long. */
@@ -129,6 +133,25 @@ export class SharedFlush {
       maxBytes: MAX_READ_BYTES,
       sizeOf: ({ chunks }) => chunks[0]?.builder.compressedSize ?? 0,
     });
+    const unstored = streams.filter(({ stream }) => stream.chunks.some(isUnstored));
+    if (unstored.length > 0) sweep.deferred.push({ streams: unstored, askedMs: nowMs });
+  }
+
+  /**
+   * Adopts what the other replicas have stored of the chunks that a long sweep has left to them. If
+   * they released a chunk long before this one, every query would have to compare the copies.
+   */
+  async revisitDeferred(sweep: SweepState): Promise<void> {
+    const dueMs = this.#deps.clock.ticksMs() - REVISIT_INTERVAL_MS;
+    while (sweep.deferred.length > 0 && sweep.deferred[0]!.askedMs <= dueMs) {
+      const streams = sweep.deferred.shift()!.streams.map(({ instance, stream }) => ({
+        instance,
+        stream,
+        chunks: stream.chunks.filter(isUnstored),
+      }));
+      // They are counted in `urgentCount` already, and the next sweep uploads what remains.
+      await this.selectUploads(streams, { ...sweep });
+    }
   }
 
   respond({ id, streams: requests, isLeaving }: MessageOf<typeof STORED_CHUNKS_REQUEST>): Response {
@@ -281,6 +304,11 @@ export class SharedFlush {
 /** Until its WAL is replayed, an ingester has no `SharedFlush`, and nothing to report. */
 export function serveSharedFlush(getSharing: () => SharedFlush | undefined): RpcHandlers {
   return handleUnary(REPLICA.storedChunks, async (request) => getSharing()?.respond(request) ?? {});
+}
+
+/** Whether a chunk is due, and neither uploaded nor adopted. */
+function isUnstored({ dueSinceMs, flushedMs }: MemChunk): boolean {
+  return dueSinceMs !== undefined && flushedMs === undefined;
 }
 
 function* splitRequests(streams: readonly DueChunks[]): Generator<DueChunks[]> {

@@ -49,6 +49,33 @@ test("the chunks of a replica that leaves are uploaded once", async () => {
   assert.equal(uploads.length, chunks.length);
 });
 
+test("during a long flush, a replica adopts chunks before their owner has released them", async () => {
+  const pods = new Pods();
+  const objects = new MemoryObjectStore();
+  for (const member of pods.members) member.ownStore = objects;
+  await pods.start();
+  await pods.push(150, (line) => line);
+  const { clock } = pods.cluster;
+  const put = objects.put.bind(objects);
+  objects.put = async (key, ...rest) => {
+    if (key.startsWith(`${SINGLE_TENANT}/`)) await clock.sleep(4000);
+    return await put(key, ...rest);
+  };
+  const ingesters = pods.members.map(({ running }) => running!.server.ingester!);
+  const [chunks] = ingesters.map(({ ingester }) => {
+    Object.assign(ingester.deps.settings, { flushBatchStreams: 3, concurrentFlushes: 1 });
+    return [...ingester.find(SINGLE_TENANT)!.streams()].flatMap((stream) => stream.chunks);
+  });
+  const flushed = Promise.all(ingesters.map(({ lifecycle }) => lifecycle.flusher.flush()));
+  await pods.wait(120_000);
+  assert.ok(!chunks!.at(-1)!.indexed, "the flush is still running");
+  assert.ok(chunks!.slice(0, 20).every(({ indexed }) => indexed));
+  await pods.run(flushed);
+  assert.equal(sum(await pods.listStored()), pods.lines.length);
+  await pods.replaceAll();
+  await pods.assertFinds("forward");
+});
+
 test("a replica stores the lines of an owner that cannot", async () => {
   for (const fault of ["failsUploads", "isPartitioned"] as const) {
     const pods = await new Pods().start();
