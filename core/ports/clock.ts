@@ -45,8 +45,8 @@ export interface Job {
 export interface Scheduler {
   /** Whether the jobs in the current event loop iteration have together used up its time slice. */
   isSliceOver(ticksMs: number): boolean;
-  /** Resolves when the job is granted a slice. */
-  yield(job: Job): Promise<void>;
+  /** Resolves when the job is granted a slice, or with `mayShare` the rest of one. */
+  yield(job: Job, mayShare?: boolean): Promise<void>;
 }
 
 /** The randomness port, so that a seed reproduces a run. */

@@ -35,7 +35,7 @@ export class Pacer {
     const nowMs = this.#clock.ticksMs();
     const isOver =
       this.#clock.scheduler?.isSliceOver(nowMs) || nowMs - this.#resumedMs >= TIME_SLICE_MS;
-    return isOver ? this.yield() : undefined;
+    return isOver ? this.#waitForTurn(true) : undefined;
   }
 
   /** Continues as a job of another class, for when work of that class waits for this one. */
@@ -45,9 +45,13 @@ export class Pacer {
   }
 
   /** Waits for a new time slice. Call it before a step that is known to be long. */
-  async yield(): Promise<void> {
+  yield(): Promise<void> {
+    return this.#waitForTurn(false);
+  }
+
+  async #waitForTurn(mayShare: boolean): Promise<void> {
     this.#job ??= this.#workClass === "query" ? queryJob(this.#signal) : newJob(this.#workClass);
-    await (this.#clock.scheduler?.yield(this.#job) ?? this.#clock.sleep(0, this.#signal));
+    await (this.#clock.scheduler?.yield(this.#job, mayShare) ?? this.#clock.sleep(0, this.#signal));
     this.#resumedMs = this.#clock.ticksMs();
     this.#signal?.throwIfAborted();
   }

@@ -108,7 +108,9 @@ test("each loop iteration grants one whole slice, and an idle scheduler stops", 
 });
 
 /** Runs steps of some milliseconds, and returns their classes' initials, grouped by iteration. */
-async function runSteps(...steps: [job: Job, ms: number, count: number][]): Promise<string> {
+async function runSteps(
+  ...steps: [job: Job, ms: number, count: number, mayShare?: boolean][]
+): Promise<string> {
   const iterations: (() => void)[] = [];
   const ticks: (() => void)[] = [];
   let nowMs = 0;
@@ -118,12 +120,13 @@ async function runSteps(...steps: [job: Job, ms: number, count: number][]): Prom
     afterMicrotasks: (callback) => ticks.push(callback),
   });
   let order = "";
-  const add = async (job: Job, ms: number) => {
-    await scheduler.yield(job);
+  const add = async (job: Job, ms: number, mayShare = true) => {
+    await scheduler.yield(job, mayShare);
     order += job.workClass[0];
     nowMs += ms;
   };
-  for (const [job, ms, count] of steps) for (let step = 0; step < count; step++) void add(job, ms);
+  for (const [job, ms, count, mayShare] of steps)
+    for (let step = 0; step < count; step++) void add(job, ms, mayShare);
   for (const iterate of iterations) {
     for (let next: typeof iterate | undefined = iterate; next !== undefined; next = ticks.pop()) {
       next();
@@ -139,6 +142,11 @@ test("short steps share a slice within their class, and are charged only their t
   const order = await runSteps([flush, TIME_SLICE_MS / 4, 6], [newJob("query"), TIME_SLICE_MS, 4]);
   assert.equal(order, "q ffff q q ff q");
   assert.equal(flush.serviceMs, 1.5 * TIME_SLICE_MS);
+});
+
+test("a step that needs a whole slice shares it with no earlier or later one", async () => {
+  const job = newJob("flush");
+  assert.equal(await runSteps([job, 0, 2], [job, 0, 1, false], [job, 0, 2]), "ff f ff");
 });
 
 test("a class with long steps gets fewer turns, and all of them once it is alone", async () => {

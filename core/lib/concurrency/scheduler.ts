@@ -194,6 +194,7 @@ export interface EventLoop {
 interface Waiter {
   readonly job: Job;
   readonly resume: () => void;
+  readonly mayShare: boolean;
 }
 
 /**
@@ -207,6 +208,8 @@ export class LoopScheduler implements Scheduler {
   /** Undefined while no paced work has run in this iteration. */
   #sliceStartMs: number | undefined;
   #isScheduled = false;
+  /** A waiter that was offered the rest of a slice, but needs a whole one. */
+  #next: Waiter | undefined;
 
   constructor(loop: EventLoop) {
     this.#loop = loop;
@@ -220,9 +223,9 @@ export class LoopScheduler implements Scheduler {
     return false;
   }
 
-  yield(job: Job): Promise<void> {
+  yield(job: Job, mayShare = false): Promise<void> {
     return new Promise((resume) => {
-      this.#queue.add(job, { job, resume });
+      this.#queue.add(job, { job, resume, mayShare });
       this.#schedule();
     });
   }
@@ -233,7 +236,8 @@ export class LoopScheduler implements Scheduler {
     this.#loop.nextIteration(() => {
       this.#isScheduled = false;
       this.#sliceStartMs = undefined;
-      const waiter = this.#queue.take();
+      const waiter = this.#next ?? this.#queue.take();
+      this.#next = undefined;
       if (waiter === undefined) return;
       this.#sliceStartMs = this.#loop.ticksMs();
       this.#schedule();
@@ -241,17 +245,18 @@ export class LoopScheduler implements Scheduler {
     });
   }
 
-  #run({ job, resume }: Waiter, startMs: number): void {
-    // This estimate stands if the loop cannot measure.
+  #run({ job, resume, mayShare }: Waiter, startMs: number): void {
+    // This charge stands if the job has the slice to itself, or the loop cannot measure.
     job.serviceMs += TIME_SLICE_MS;
     resume();
     this.#loop.afterMicrotasks?.(() => {
       const nowMs = this.#loop.ticksMs();
-      job.serviceMs += nowMs - startMs - TIME_SLICE_MS;
+      if (mayShare) job.serviceMs += nowMs - startMs - TIME_SLICE_MS;
       const usedMs = nowMs - this.#sliceStartMs!;
-      const next = usedMs < TIME_SLICE_MS ? this.#queue.takeAfter(job) : undefined;
+      const next = mayShare && usedMs < TIME_SLICE_MS ? this.#queue.takeAfter(job) : undefined;
       if (next === undefined) this.#queue.chargeTurn(job.workClass, usedMs);
-      else this.#run(next, nowMs);
+      else if (next.mayShare) this.#run(next, nowMs);
+      else this.#next = next;
     });
   }
 }
