@@ -128,14 +128,16 @@ export function appendRows(stream: Stream, range: RowRange, context: AppendConte
   let hasAppendedNewest = false;
   /** The last accepted row. While it is -1, the stream's last entry is used. */
   let lastAcceptedRow = -1;
+  let isLastEntryNewest = false;
   let extended: MemChunk | undefined;
   let openChunk = ifOpen(findCurrentChunk(stream));
   for (let row = first; row < end; row++) {
     const low = lanes[2 * row]!;
     const high = lanes[2 * row + 1]! | 0;
+    const isTied = low === newestLow && high === newestHigh;
     if (
       lastAcceptedRow < 0
-        ? stream.duplicatesLast(rows, row)
+        ? isTied && duplicatesLastEntry(stream, openChunk, rows, row)
         : isDuplicateRow(rows, lines, lastAcceptedRow, row)
     ) {
       duplicates++;
@@ -191,7 +193,9 @@ export function appendRows(stream: Stream, range: RowRange, context: AppendConte
         (stream.lateChunks ??= new Map()).set(lateDay, chunk);
       }
     }
-    if (chunk.builder.append(rows, row, end) === "duplicate") duplicates++;
+    const isDuplicate = chunk.builder.append(rows, row, end) === "duplicate";
+    isLastEntryNewest = !isDuplicate && (isNewest || isTied);
+    if (isDuplicate) duplicates++;
     else {
       if (hashes !== undefined) chunk.digests?.add(lanes, hashes, row, first);
       // No index or query has yet seen the time after another row of this push.
@@ -218,7 +222,7 @@ export function appendRows(stream: Stream, range: RowRange, context: AppendConte
     // The cached summary does not cover the new rows.
     stream.summary = undefined;
     stream.entryCount += count;
-    stream.rememberLastEntry(rows, lastAcceptedRow);
+    stream.isLastEntryNewest = isLastEntryNewest;
     stream.highestLow = newestLow;
     stream.highestHigh = newestHigh;
   }
@@ -261,6 +265,21 @@ function identityIndexes(count: number, size: number): Uint32Array {
   const rows = new Uint32Array(size);
   for (let row = 0; row < count; row++) rows[row] = row;
   return rows;
+}
+
+/**
+ * Whether a row duplicates the last entry of an earlier push, and that entry is durable. Earlier
+ * entries may not be, so their duplicates must be written to the WAL. Returning false is always
+ * safe, because the chunk, its readers and its flush drop duplicates too.
+ */
+function duplicatesLastEntry(
+  { isLastEntryNewest, unloggedCounter }: Stream,
+  openChunk: MemChunk | undefined,
+  rows: Block,
+  row: number,
+): boolean {
+  if (!isLastEntryNewest || unloggedCounter !== undefined) return false;
+  return openChunk?.builder.endsWith(rows, row) ?? false;
 }
 
 /** Whether two rows of a block have the same timestamp, line and metadata. */

@@ -40,6 +40,7 @@ const MAX_READ_AHEAD_BYTES = 2 << 20;
  * so a step for each stream would also queue behind all other jobs each time.
  */
 const STREAMS_PER_STEP = 64;
+const NO_LINE = new Uint8Array(0);
 
 /** Skips the periodic checkpoints that would copy much to shorten the WAL by little. */
 export class CheckpointSchedule {
@@ -157,7 +158,7 @@ async function seriesRecord(
   stream: Stream,
   clock: Clock,
 ): Promise<CheckpointSeries> {
-  const { fingerprint, labels, lastEntry, entryCount, highestTime } = stream;
+  const { fingerprint, labels, entryCount, highestTime } = stream;
   const unindexed = stream.chunks.filter(({ indexed, builder }) => !indexed && builder.rows > 0);
   const chunks = await Promise.all(unindexed.map((chunk) => chunkRecords(chunk, clock)));
   return {
@@ -166,8 +167,9 @@ async function seriesRecord(
     fingerprint,
     labels,
     chunks: chunks.flat(),
-    lastLine: lastEntry?.line ?? new Uint8Array(0),
-    to: lastEntry?.time ?? 0n,
+    // Loki uses these only to drop a repetition of the last line early.
+    lastLine: NO_LINE,
+    to: 0n,
     entryCount: BigInt(entryCount),
     highestTime: highestTime ?? 0n,
   };

@@ -19,7 +19,7 @@ import type { Meter } from "../../ports/meter.ts";
 import type { InstanceMap } from "./instance.ts";
 import { PartFiles } from "./part-files.ts";
 import type { SpillFiles } from "./spill-files.ts";
-import type { MemChunk, Stream } from "./stream.ts";
+import type { MemChunk } from "./stream.ts";
 
 /** The approximate sizes of the objects that stay in memory even when a chunk is spilled. */
 const STREAM_OVERHEAD_BYTES = 1000;
@@ -57,8 +57,6 @@ const CLOSED_OVERHEAD_FRACTION = 1 / 8;
 /** Closed chunks beyond this size are spilled even if there is room, since the store is far behind. */
 const MAX_WAITING_BYTES = 256 << 20;
 
-/** A stream whose lines are spilled keeps a copy of the last for this long, to detect a retry. */
-const LAST_LINE_MS = 60_000;
 const PUSH_WAIT_MS = 3000;
 const RECLAIM_PERIOD_MS = 30_000;
 /** Routine measurements are this far apart for each stream beyond the first few thousand. */
@@ -210,9 +208,8 @@ export class ChunkMemory {
     for (const instance of this.#deps.instances) {
       usage.maxSlowBytes += SLOW_BYTES_PER_STREAM * instance.streamCount;
       for (const stream of instance.streams()) {
-        forgetOldLine(stream, nowMs);
-        const { labelText, lastEntryBytes, chunks } = stream;
-        usage.overheadBytes += STREAM_OVERHEAD_BYTES + labelText.length + lastEntryBytes;
+        const { labelText, chunks } = stream;
+        usage.overheadBytes += STREAM_OVERHEAD_BYTES + labelText.length;
         for (const chunk of chunks) addChunkUsage(usage, chunk, nowMs, hasDisk);
       }
     }
@@ -377,13 +374,6 @@ function addChunkUsage(usage: ChunkUsage, chunk: MemChunk, nowMs: number, hasDis
   }
   if (chunk.flushedMs === undefined) usage.waitingBytes += memoryBytes;
   if (!chunk.indexed && chunk.deferredMs === undefined) usage.spilledBytes += diskBytes;
-}
-
-/** A later duplicate is still dropped, when the chunk is read or flushed. */
-function forgetOldLine(stream: Stream, nowMs: number): void {
-  const chunk = stream.chunks.at(-1);
-  if (chunk?.builder.parts !== undefined && nowMs - chunk.lastUpdatedMs > LAST_LINE_MS)
-    stream.forgetLastLine();
 }
 
 function measureOverhead({ builder, digests }: MemChunk): number {

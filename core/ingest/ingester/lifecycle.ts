@@ -155,11 +155,7 @@ export class IngesterLifecycle {
     const selected = [...unindexedChunks(this.#ingester)].filter(isSelected);
     if (phase === "stopped" && selected.length === 0) return;
     if (phase !== "running") throw new Unavailable(`the ingester is ${phase}`);
-    for (const { stream, chunk } of selected) {
-      chunk.closed = true;
-      // The stream's copy of its last line would otherwise be written to the checkpoint.
-      stream.forgetLastLine();
-    }
+    for (const { chunk } of selected) chunk.closed = true;
     if (selected.length > 0 || isBacklogTooLarge(this.#ingester)) {
       await this.flusher.sweep({ isUrgent: true, signal: this.#stop.signal });
       await this.flusher.uploadIndex();

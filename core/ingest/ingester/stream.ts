@@ -2,22 +2,13 @@
  * An in-memory stream: its chunks, oldest first, and the state needed to validate the next entry.
  */
 
-import { getViews } from "../../lib/bytes/block-views.ts";
 import { joinHalves } from "../../lib/bytes/timestamp-lanes.ts";
-import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { TokenBucket } from "../../lib/concurrency/token-bucket.ts";
 import { hashLabels32 } from "../../lib/labels/stream-pass.ts";
-import type { Block, StreamId } from "../../model/block.ts";
+import type { StreamId } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { ChunkHistory, StreamVolume } from "../../ports/log-source.ts";
-import {
-  getRowPairs,
-  pairsFromStrings,
-  sameLine,
-  samePairs,
-} from "../../storage/chunk/deduplicate.ts";
-import { packRow, unpackLines, unpackPairs } from "../../storage/chunk/packed-rows.ts";
 import type { UnflushedChunk } from "../../storage/chunk/unflushed-chunk.ts";
 import type { SegmentState } from "../../storage/store/sink.ts";
 import type { CheckpointSeries } from "../../storage/wal/checkpoint-record.ts";
@@ -37,9 +28,6 @@ export interface StreamSummary extends StreamVolume {
   readonly fromMs: number;
   readonly throughMs: number;
 }
-
-const NO_BYTES: Uint8Array = new Uint8Array(0);
-const scratch = new ByteWriter();
 
 export class Stream implements StreamId {
   readonly labels: Labels;
@@ -62,12 +50,10 @@ export class Stream implements StreamId {
   highestLow = 0;
   highestHigh = Number.NEGATIVE_INFINITY;
   /**
-   * The last accepted entry as a packed row. The buffer is reused, because garbage of quiet streams
-   * outlives the young generation.
+   * Whether the last accepted entry is also the last of the current chunk, and has the highest
+   * timestamp. Otherwise it was late, a duplicate, or restored from a checkpoint.
    */
-  #lastEntry = NO_BYTES;
-  /** The low half of its timestamp, which rules out most duplicates. NaN if its metadata is unknown. */
-  #lastLow = Number.NaN;
+  isLastEntryNewest = false;
   /**
    * True until the WAL has confirmed a series record, which declares the stream's labels. Until
    * then, every push writes one.
@@ -107,40 +93,11 @@ export class Stream implements StreamId {
       : undefined;
   }
 
-  /** A copy of the last accepted entry, which checkpoints record. */
-  get lastEntry(): { readonly time: bigint; readonly line: Uint8Array } | undefined {
-    if (this.#lastEntry === NO_BYTES) return undefined;
-    const { times, text, starts, ends } = this.#unpackLastEntry();
-    return { time: times[0]!, line: text.slice(starts[0], ends[0]) };
-  }
-
-  get lastEntryBytes(): number {
-    return this.#lastEntry.length;
-  }
-
-  /** Copies a row as the last entry, since the push's buffer is released after the response. */
-  rememberLastEntry(block: Block, row: number): void {
-    scratch.reset();
-    packRow(scratch, block, row, block.metadata);
-    const { size } = scratch;
-    const capacity = this.#lastEntry.length;
-    if (size > capacity || 4 * size < capacity)
-      this.#lastEntry = new Uint8Array(size + (size >> 3));
-    scratch.copyTo(this.#lastEntry, 0);
-    this.#lastLow = scratch.readU32le(0);
-  }
-
-  /** Takes over what a checkpoint has recorded, which omits the metadata of the last entry. */
-  restore({
-    highestTime,
-    to,
-    lastLine,
-  }: Pick<CheckpointSeries, "highestTime" | "to" | "lastLine">) {
+  /** Takes over what a checkpoint has recorded. */
+  restore({ highestTime }: Pick<CheckpointSeries, "highestTime">) {
     this.highestLow = Number(BigInt.asUintN(32, highestTime));
     this.highestHigh = Number(highestTime >> 32n);
-    const bounds = { starts: Uint32Array.of(0), ends: Uint32Array.of(lastLine.length) };
-    this.rememberLastEntry({ rows: 1, times: BigInt64Array.of(to), text: lastLine, ...bounds }, 0);
-    this.#lastLow = Number.NaN;
+    this.isLastEntryNewest = false;
   }
 
   removeChunk(chunk: MemChunk): void {
@@ -150,27 +107,6 @@ export class Stream implements StreamId {
     const { lateDay } = chunk;
     if (lateDay !== undefined && this.lateChunks?.get(lateDay) === chunk)
       this.lateChunks.delete(lateDay);
-  }
-
-  /** Keeps the text of the last entry out of later checkpoints. */
-  forgetLastLine(): void {
-    this.#lastEntry = NO_BYTES;
-    this.#lastLow = Number.NaN;
-  }
-
-  /** Whether a row duplicates the last entry of an earlier, durable push. */
-  duplicatesLast(rows: Block, row: number): boolean {
-    if (getViews(rows).lanes[2 * row] !== this.#lastLow) return false;
-    // Returning false is safe, since the chunk also detects duplicates.
-    if (this.unloggedCounter !== undefined) return false;
-    const last = this.#unpackLastEntry();
-    if (rows.times[row] !== last.times[0] || !sameLine(last, 0, rows, row)) return false;
-    return samePairs(pairsFromStrings(unpackPairs(last, 0)), getRowPairs(rows.metadata, row));
-  }
-
-  /** It works on a copy, because a view would permanently add an ArrayBuffer object to the buffer. */
-  #unpackLastEntry(): Block {
-    return unpackLines({ rows: 1, bytes: this.#lastEntry.slice() });
   }
 }
 

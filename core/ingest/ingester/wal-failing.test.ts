@@ -137,6 +137,34 @@ test("a tail gets a line exactly once, after the WAL write", async () => {
   assert.deepEqual(takeTailedLines(), ["one"]);
 });
 
+test("a repetition of the last line is not tailed again", async () => {
+  const { ingester, push } = await setup();
+  const tailer = ingester.tailers.follow(SINGLE_TENANT, { matchers: [] });
+  for (const line of ["one", "one", "two", "two"]) await push("x", 1, line);
+  await push("x", 2, "two");
+  const tailed = tailer.take().rows.map(({ block }) => fromUtf8(block.text));
+  assert.deepEqual(tailed, ["one", "two", "two"]);
+});
+
+test("a retried line survives a crash, whatever was pushed since its write failed", async () => {
+  const others = [
+    [2, "one"],
+    [2, "three"],
+    [1, "late"],
+    [3, "newer"],
+  ] as const;
+  for (const [time, line] of others) {
+    const { push, faults, crashAndReadLines } = await setup();
+    await push("x", 2, "one");
+    faults.add(DISK_FULL);
+    await assert.rejects(push("x", 2, "two"), Unavailable);
+    faults.clear();
+    await push("x", time, line);
+    await push("x", 2, "two");
+    assert.ok((await crashAndReadLines()).includes('{app="x"} two'), line);
+  }
+});
+
 test("rejected pushes use no memory while the WAL is failing", async () => {
   const { ingester, push, faults } = await setup();
   await push("x", 1, "one");

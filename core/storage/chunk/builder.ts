@@ -168,6 +168,13 @@ export class ChunkBuilder {
     return appended;
   }
 
+  /** Whether the row equals the head's last one in time order. Compressed rows are not read. */
+  endsWith(rows: Block, row: number): boolean {
+    const head = this.#head;
+    if (head.rows === 0) return false;
+    return (head instanceof HeadBlock ? head : head.toHeadBlock(this.#symbols)).endsWith(rows, row);
+  }
+
   #updateIsHeadFull(): void {
     const { size, rows } = this.#head;
     this.#isHeadFull = size >= this.#options.blockSize || rows >= MAX_BLOCK_ROWS;

@@ -198,10 +198,6 @@ export function pairsToStrings(pairs: Pairs): readonly string[] {
   return texts;
 }
 
-export function pairsFromStrings(texts: readonly string[]): Pairs {
-  return { symbols: texts, pairs: Uint32Array.from(texts.keys()), start: 0, end: texts.length };
-}
-
 export const NO_PAIRS: Pairs = { symbols: [], pairs: new Uint32Array(0), start: 0, end: 0 };
 
 /** An order-independent hash. Equal strings must have equal indexes. */

@@ -12,7 +12,14 @@ import { uvarintSize, writeUvarint, writeVarint64 } from "../../lib/bytes/varint
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import type { ReadLease } from "../../model/read-lease.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
-import { DuplicateDetector, NO_PAIRS, type Pairs } from "./deduplicate.ts";
+import {
+  DuplicateDetector,
+  getRowPairs,
+  NO_PAIRS,
+  type Pairs,
+  sameLine,
+  samePairs,
+} from "./deduplicate.ts";
 import { PAIR_SIZE, type WrittenFormat } from "./layout.ts";
 import { sortedByTime } from "./sort.ts";
 import type { SymbolTable } from "./symbol-table.ts";
@@ -169,6 +176,14 @@ export class HeadBlock {
     }
     this.#commitRow(newRow, order, pairs, this.#ends[newRow]! - this.#starts[newRow]!);
     return "appended";
+  }
+
+  /** Whether the row equals the last one in time order. The head must not be empty. */
+  endsWith(rows: Block, row: number): boolean {
+    const last = this.#latestRow;
+    if (rows.times[row] !== this.maxTime || !sameLine(this.#columns(), last, rows, row))
+      return false;
+    return samePairs(this.#getPairs(last), getRowPairs(rows.metadata, row));
   }
 
   /**

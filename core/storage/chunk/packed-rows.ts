@@ -8,7 +8,6 @@
  */
 import { getViews } from "../../lib/bytes/block-views.ts";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
-import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
@@ -57,12 +56,4 @@ export function unpackLines({ rows, bytes }: PackedRows): Block {
     for (let left = 2 * cursor.uvarint(); left > 0; left--) cursor.skip(cursor.uvarint());
   }
   return { rows, times, text: bytes, starts, ends };
-}
-
-/** Returns the names and values of a row of `unpackLines`, alternating. */
-export function unpackPairs({ text, ends }: Block, row: number): string[] {
-  const cursor = new ByteCursor(text, ends[row]);
-  return Array.from({ length: 2 * cursor.uvarint() }, () =>
-    fromUtf8(cursor.take(cursor.uvarint())),
-  );
 }

@@ -204,6 +204,11 @@ export class UnflushedChunk {
     return outcome;
   }
 
+  /** See `ChunkBuilder.endsWith`. */
+  endsWith(rows: Block, row: number): boolean {
+    return this.#buffer?.endsWith(rows, row) ?? false;
+  }
+
   /** Returns handles for all blocks, in the order of their rows' arrival. */
   handles(lease?: ReadLease): BlockHandle[] {
     const buffered = this.bufferedHandles(lease);
