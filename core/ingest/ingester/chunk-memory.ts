@@ -132,14 +132,6 @@ export class ChunkMemory {
     this.reclaimSoon();
   }
 
-  /** Reserves the estimated memory for the rows that are about to be appended to some streams. */
-  reserveRows(streams: readonly StreamRows[]): void {
-    let bytes = STREAM_OVERHEAD_BYTES * streams.length;
-    for (const rows of streams)
-      bytes += countLineBytes(rows) + ROW_OVERHEAD_BYTES * countRows(rows);
-    this.reserve(bytes);
-  }
-
   reserve(estimatedBytes: number): void {
     this.#unmeasuredBytes += estimatedBytes;
     this.#reservation.forceReserve(estimatedBytes);
@@ -356,6 +348,11 @@ export class ChunkMemory {
       chunk.closed = true;
     }
   }
+}
+
+/** Estimates generously what some rows add, as if their stream were new. */
+export function estimateGrowth(rows: StreamRows): number {
+  return STREAM_OVERHEAD_BYTES + countLineBytes(rows) + ROW_OVERHEAD_BYTES * countRows(rows);
 }
 
 function addChunkUsage(usage: ChunkUsage, chunk: MemChunk, nowMs: number, hasDisk: boolean): void {

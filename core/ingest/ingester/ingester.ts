@@ -218,8 +218,8 @@ export class Ingester implements Pusher {
           failure ??= { error: new Unavailable(this.#rejectReason) };
         if (failure !== undefined) break;
       }
-      this.memory.reserveRows(slices);
       const batch = appender.appendBatch(slices);
+      this.memory.reserve(batch.grownBytes);
       batches.push(batch);
       this.liveIndex?.notePush(this.instance(tenant), batch);
       // Batches do not wait for each other, so that they share fsyncs.

@@ -186,6 +186,28 @@ test("pushes wait for a spill only if the lines exceed their minimum room", asyn
   await spilling;
 });
 
+test("a line of a known stream reserves about what it adds", async () => {
+  const clock = new SimClock();
+  const sink = { put: async () => {}, uploadIndex: async () => {} };
+  const { ingester, push } = await setup(clock, sink, new SimDisk(), {
+    memoryBudget: new MemoryBudget(256 << 20),
+  });
+  const { memory } = ingester;
+  const measure = () => {
+    memory.measure();
+    return memory.holder.availableBytes;
+  };
+  await push(numberRange(0, 100));
+  const before = measure();
+  for (let round = 0; round < 50; round++) {
+    await clock.advance(1);
+    await push(numberRange(0, 100));
+  }
+  const reserved = before - memory.holder.availableBytes;
+  const added = before - measure();
+  assert.ok(reserved >= added / 2 && reserved <= 2 * added, `${reserved} for ${added}`);
+});
+
 test("checkpoints and flushes yield every few milliseconds", async () => {
   for (const work of ["checkpoint", "flush"]) {
     const clock = new BusyClock();

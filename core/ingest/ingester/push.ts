@@ -36,6 +36,7 @@ import {
   rateLimitWholePush,
 } from "./append.ts";
 import type { ChunkFactory } from "./chunk-factory.ts";
+import { estimateGrowth } from "./chunk-memory.ts";
 import type { Instance } from "./instance.ts";
 import {
   createStreamError,
@@ -68,6 +69,8 @@ export interface AppendedBatch {
   readonly extended: readonly (MemChunk | undefined)[];
   /** Compressed bytes of the chunks that this batch filled. */
   readonly filledChunkBytes: number;
+  /** The memory that it has added to the chunks. */
+  readonly grownBytes: number;
 }
 
 /**
@@ -110,12 +113,25 @@ export class PushAppender {
     const extended: (MemChunk | undefined)[] = [];
     const nowMs = this.#deps.clock.ticksMs();
     let filledChunkBytes = 0;
-    for (const slice of batch) {
-      const stream = this.#instance.find(slice.pushed.labelText) ?? this.#createStream(slice);
+    let grownBytes = 0;
+    const find = ({ pushed }: StreamSlice) => this.#instance.find(pushed.labelText);
+    // The loops are short and separate so that the processor can wait for many cache misses at once.
+    const known = batch.map(find);
+    const lastChunks = known.map((stream) => stream?.chunks.at(-1));
+    const bytesBefore = lastChunks.map((chunk) => chunk?.builder.bufferBytes ?? 0);
+    for (let index = 0; index < batch.length; index++) {
+      const slice = batch[index]!;
+      // An earlier slice may have created the stream.
+      const stream = known[index] ?? find(slice) ?? this.#createStream(slice);
       if (stream === undefined) continue;
       if (stream.needsSeriesRecord) newSeries.add(stream);
       const appended = this.#append(stream, slice, nowMs);
       filledChunkBytes += appended.filledChunkBytes;
+      const chunk = lastChunks[index];
+      grownBytes +=
+        chunk !== undefined && chunk === appended.extended
+          ? Math.max(0, chunk.builder.bufferBytes - bytesBefore[index]!)
+          : estimateGrowth(slice);
       if (appended.count === 0) continue;
       if (this.#hasWal) stream.unloggedCounter = stream.entryCount;
       logged.push(stream);
@@ -124,7 +140,7 @@ export class PushAppender {
       if (appended.rows !== undefined) group.selection = appended.rows;
       groups.push(group);
     }
-    return { newSeries, logged, groups, extended, filledChunkBytes };
+    return { newSeries, logged, groups, extended, filledChunkBytes, grownBytes };
   }
 
   /** Returns the push's error, if any. Call it after the last batch. */

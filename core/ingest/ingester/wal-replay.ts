@@ -29,7 +29,7 @@ import { type DecodedRows, ReplayBuffer } from "../../storage/wal/replay-buffer.
 import { appendRows, lateWindow } from "./append.ts";
 import { ChunkDigests } from "./chunk-digests.ts";
 import type { ChunkFactory } from "./chunk-factory.ts";
-import type { ChunkMemory } from "./chunk-memory.ts";
+import { type ChunkMemory, estimateGrowth } from "./chunk-memory.ts";
 import type { Flusher } from "./flush.ts";
 import type { InstanceMap } from "./instance.ts";
 import type { IngesterSettings } from "./settings.ts";
@@ -240,7 +240,7 @@ export class Recovery {
       newChunk: chunkFactory,
       settings,
     };
-    memory.reserveRows(batch.map(({ rows }) => rows));
+    memory.reserve(batch.reduce((sum, { rows }) => sum + estimateGrowth(rows), 0));
     for (const { stream, rows } of batch) {
       const { entryCount, chunks } = stream;
       const chunkCount = chunks.length;
