@@ -78,7 +78,7 @@ export interface FlusherDeps extends FlushPolicyDeps {
   readonly earlyFlush: EarlyFlushTrigger;
   /**
    * Called after a forced or periodic index upload and the release of its chunks. Uploads triggered
-   * by size do not call it.
+   * by size do not call it. It must not reject, and later sweeps do not wait for it.
    */
   readonly onIndexed: (() => Promise<void>) | undefined;
   /** Called after chunks have left memory, with the memory that their lines took. */
@@ -109,6 +109,8 @@ export class Flusher {
   readonly #retained: RetainedChunks;
   #indexedAtMs: number;
   #needsCheckpoint = false;
+  /** What the last call of `onIndexed` has returned. */
+  #checkpointed: Promise<void> | undefined;
   #lastTask: Promise<unknown> = Promise.resolve();
   #progress = { stored: 0, due: 0 };
   /** The queued manual flush, if any. */
@@ -133,9 +135,17 @@ export class Flusher {
    * Flushes the chunks that are due, or all chunks with `force`, and releases the indexed ones.
    * Sweeps run one at a time. A chunk that fails to upload stays in memory for the next sweep, and
    * a forced sweep also throws the error. A forced or urgent sweep waits for the chunks that other
-   * replicas store.
+   * replicas store. A forced one also waits for its checkpoint.
    */
   async sweep(options: FlushOptions = {}): Promise<void> {
+    try {
+      await this.#sweepUntilStored(options);
+    } finally {
+      if (options.force) await this.#checkpointed;
+    }
+  }
+
+  async #sweepUntilStored(options: FlushOptions): Promise<void> {
     const { force = false, isUrgent = force, signal } = options;
     let waiting = await this.#enqueue(() => this.#sweep(options));
     // The queue is free meanwhile, because the awaited replica may need this one to flush too.
@@ -250,7 +260,7 @@ export class Flusher {
     this.#needsCheckpoint ||= (isUploadDue && uploaded) || (isForced && hasAdopted);
     if (this.#needsCheckpoint && state.urgentCount === 0) {
       this.#needsCheckpoint = false;
-      await onIndexed?.();
+      this.#checkpointed = onIndexed?.();
     }
     if (failures.length === 0) return state.urgentCount;
     const [first] = failures;

@@ -57,6 +57,8 @@ export class IngesterLifecycle {
   #stopped: Promise<void> | undefined;
   /** The end of the promise chain that runs checkpoints one at a time. */
   #checkpointing: Promise<void> = Promise.resolve();
+  /** The checkpoint that has not started yet, which later requests share. */
+  #queuedCheckpoint: Promise<void> | undefined;
   #isCheckpointPostponed = false;
   readonly #schedule = new CheckpointSchedule(() => measureWalSize(this.#disk!));
 
@@ -345,9 +347,12 @@ export class IngesterLifecycle {
   }
 
   #checkpoint(): Promise<void> {
-    const next = this.#checkpointing.then(() => this.#writeCheckpoint());
-    this.#checkpointing = next.catch(() => {});
-    return next;
+    this.#queuedCheckpoint ??= this.#checkpointing.then(() => {
+      this.#queuedCheckpoint = undefined;
+      return this.#writeCheckpoint();
+    });
+    this.#checkpointing = this.#queuedCheckpoint.catch(() => {});
+    return this.#queuedCheckpoint;
   }
 
   async #writeCheckpoint(): Promise<void> {

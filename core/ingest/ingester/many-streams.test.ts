@@ -166,6 +166,32 @@ test("the flush queue is empty only once a requested flush has uploaded its inde
   assert.deepEqual(lengths, [1, 1, 0]);
 });
 
+test("a slow checkpoint delays no upload, and those that wait for it are written as one", async () => {
+  const clock = new SimClock();
+  const disk = new SimDisk();
+  const { promise: unblocked, resolve: unblock } = Promise.withResolvers<void>();
+  const rename = disk.rename.bind(disk);
+  let checkpoints = 0;
+  disk.rename = async (from, to) => {
+    if (to.startsWith("checkpoint.") && ++checkpoints === 1) await unblocked;
+    await rename(from, to);
+  };
+  let stored = 0;
+  const sink = { put: async () => void stored++, uploadIndex: async () => {} };
+  const { lifecycle, push } = await setup(clock, sink, disk);
+  let finished = 0;
+  for (let round = 1; round <= 3; round++) {
+    await push([round]);
+    void lifecycle.flusher.flush().then(() => finished++);
+    await clock.advance(1);
+    assert.equal(stored, round);
+  }
+  assert.equal(finished, 0, "a flush ends with its checkpoint");
+  unblock();
+  await clock.advance(1);
+  assert.deepEqual({ finished, checkpoints }, { finished: 3, checkpoints: 2 });
+});
+
 test("pushes wait for a spill only if the lines exceed their minimum room", async () => {
   const budget = new MemoryBudget(16 << 20);
   const sink = { put: async () => {}, uploadIndex: async () => {} };
