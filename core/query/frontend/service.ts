@@ -153,6 +153,7 @@ export function createFrontend(
         return (await Promise.all(stats)).reduce((sum, { bytes }) => sum + bytes, 0);
       },
       totalBytes: () => (totalBytes ??= query.estimate(makePlan(expr, params), context.signal)),
+      knownTotalBytes: () => totalBytes,
     };
     // Check the byte limit here, because each querier sees only its own part of the query.
     if (maxQueryBytesRead > 0) checkTotalBytes(await query.totalBytes(), maxQueryBytesRead);

@@ -43,6 +43,8 @@ export interface FrontendQuery extends ValidatedQuery {
   estimate(plan: Plan, signal: AbortSignal): Promise<number>;
   /** Estimates the bytes that the whole query reads. The result is memoized. */
   totalBytes(): Promise<number>;
+  /** Returns `totalBytes` only if it has been requested already. */
+  knownTotalBytes(): Promise<number> | undefined;
 }
 
 /** More shards than this would only wait in the queue. */
@@ -125,8 +127,8 @@ async function shardCount(query: FrontendQuery, plan: Plan, signal: AbortSignal)
   // count equals `row_shards`.
   if (!canSplitPlan(plan, "stream") || readsBoltIndex(plan, query.schema)) return 1;
   if (plan.kind !== "log" && losesEmptyLabels(plan)) return 1;
-  // If the whole query fits in one shard, skip the estimate for this time split.
-  if ((await query.totalBytes()) <= shardBytes) return 1;
+  // An estimate lists every stream, so the total is not requested just to spare that of a split.
+  if (query.isSmall || ((await query.knownTotalBytes()) ?? Infinity) <= shardBytes) return 1;
   const bytes = await query.estimate(plan, signal);
   return Math.min(MAX_SHARDS, 2 ** Math.ceil(Math.log2(Math.max(1, bytes / shardBytes))));
 }

@@ -58,6 +58,14 @@ test("a large query is refused once, and then starts with its estimate", async (
   assert.equal((await listPaths(COUNT))[0], "stats");
 });
 
+test("a large query of one split is estimated once", async () => {
+  const { listPaths } = await start({ shardBytes: 2000, splitMs: 24 * 3_600_000 });
+  await listPaths(COUNT);
+  const paths = await listPaths(COUNT);
+  assert.equal(paths.filter((path) => path === "stats").length, 1);
+  assert.ok(paths.length > 2, "it is sharded");
+});
+
 test("Loki's queriers, which would run a query of any size, get an estimated one", async () => {
   assert.equal((await (await start({ asLoki: true })).listPaths(COUNT))[0], "stats");
 });
