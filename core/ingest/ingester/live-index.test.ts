@@ -21,6 +21,7 @@ import { configureFastPaths, FAST_PATHS } from "../../model/fast-paths.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { NS_PER_MS, nsToMsCeil } from "../../model/time.ts";
 import type { IndexedRows } from "../../ports/chunk-index.ts";
+import type { Job, WorkClass } from "../../ports/clock.ts";
 import type { MemorySpan } from "../../ports/log-source.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { NOOP_METER } from "../../ports/meter.ts";
@@ -315,6 +316,29 @@ test("long lines are indexed before they overflow the shared buffer, whose memor
   assert.equal(await testbed.coveredRows(), 500);
   await testbed.index();
   assert.ok(testbed.memory.usedBytes < 1 << 20, `${testbed.memory.usedBytes} bytes are reserved`);
+});
+
+test("a cut gets the share of queries once the next one is overdue", async () => {
+  const testbed = new Testbed();
+  const { promise: unblocked, resolve: unblock } = Promise.withResolvers<void>();
+  const turns: WorkClass[] = [];
+  const scheduler = {
+    isSliceOver: () => true,
+    async yield({ workClass }: Job) {
+      if (workClass === "ingest") return;
+      turns.push(workClass);
+      await unblocked;
+    },
+  };
+  Object.assign(testbed.clock, { scheduler });
+  const line = " ".repeat(100_000);
+  for (let push = 0; push < 300; push++) {
+    await testbed.clock.advance(50);
+    await testbed.push(`${push}`, [{ time: testbed.clock.now(), line }]);
+  }
+  unblock();
+  await testbed.ingester.liveIndex!.idle;
+  assert.deepEqual([turns[0], turns.at(-1)], ["flush", "query"]);
 });
 
 test("many small cuts are merged into few segments", async () => {

@@ -205,7 +205,10 @@ export class LiveIndex {
       if (chunk !== undefined && this.#answersFor(instance, logged[index]!))
         tenant.recentRows.add(chunk, rangeOf(groups[index]!));
     }
-    if (tenant.recentRows.needsCut) void this.#cut(instance);
+    if (!tenant.recentRows.needsCut) return;
+    // Once the buffer overflows, cuts must read the chunks, and fall further behind.
+    if (tenant.cutting === undefined) void this.#cut(instance);
+    else tenant.cutPacer?.switchTo("query");
   }
 
   /**
