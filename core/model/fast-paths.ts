@@ -63,9 +63,13 @@ export const FAST_PATHS = {
   pushdown: new FastPath({}),
   /** Other queriers aggregate shares of the stored lines. One that is this late is also run here. */
   spread: new FastPath({ minBytes: 64 << 20, graceMs: 2000 }),
-  /** A frontend sends a query of up to a day without a size estimate, and a recent one whole. */
+  /**
+   * A frontend sends a query of up to a day without a size estimate, and a recent one whole. It may
+   * list that fraction of a shard, or as much for each `streams` streams.
+   */
   smallQueries: new FastPath({
     shardFraction: 1 / 2,
+    streams: 20_000,
     maxRangeMs: 90_000_000,
     recentMs: 10_800_000,
   }),

@@ -128,7 +128,7 @@ export interface QueryHints {
   readonly tags?: string;
   /** `X-Loki-Actor-Path`: the sub-queue within the tenant's queue. */
   readonly actor?: string;
-  /** Refuses the query, with status 412, if it lists more bytes of lines. */
+  /** Refuses the query, with status 412, if it lists more bytes of lines, or with very many streams a multiple. */
   readonly maxBytes?: number;
   /** How the result is going to be encoded. It allows `encoded` in the output. */
   readonly encoding?: { readonly categorize: boolean };

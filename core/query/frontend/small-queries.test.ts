@@ -58,6 +58,12 @@ test("a large query is refused once, and then starts with its estimate", async (
   assert.equal((await listPaths(COUNT))[0], "stats");
 });
 
+test("a query with few bytes for each of very many streams is not divided", async () => {
+  configureFastPaths("smallQueries.streams=0.001");
+  const { listPaths } = await start({ shardBytes: 2000 });
+  assert.deepEqual(await listPaths(COUNT), ["query_range"]);
+});
+
 test("a large query of one split is estimated once", async () => {
   const { listPaths } = await start({ shardBytes: 2000, splitMs: 24 * 3_600_000 });
   await listPaths(COUNT);

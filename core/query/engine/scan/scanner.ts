@@ -216,14 +216,18 @@ export class SourceScanner implements Scanner {
       const listed = await source.streams(tenantSelect, hints);
       found.push(filterPass(listed, select.pass, ({ stream }) => stream));
     }
-    if (maxBytes !== undefined)
-      checkListedBytes(found.flat(), Math.floor(maxBytes / (select.pass?.count ?? 1)));
+    if (maxBytes !== undefined) checkListedBytes(found.flat(), maxBytes, select.pass?.count);
     return found;
   }
 }
 
-/** The lines beyond an ingester's page do not count, because the page usually suffices. */
-function checkListedBytes(found: readonly StreamSpans[], maxBytes: number): void {
+/**
+ * The limit grows with the streams, because each split and estimate of a refused query lists them
+ * again. The lines beyond an ingester's page do not count, because the page usually suffices.
+ */
+function checkListedBytes(found: readonly StreamSpans[], queryBytes: number, passes = 1): void {
+  const { streams } = FAST_PATHS.smallQueries.thresholds;
+  const maxBytes = Math.floor(queryBytes * Math.max(1 / passes, found.length / streams));
   let bytes = 0;
   for (const { spans } of found)
     for (const span of spans) if (!isBeyondPage(span)) bytes += estimateLineBytes(span);
