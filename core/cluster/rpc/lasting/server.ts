@@ -5,6 +5,7 @@ import { type Codecs, ENCODINGS, type Encoding } from "../../../ports/codecs.ts"
 import {
   RPC_CODES,
   RpcFailure,
+  type RpcHandler,
   type RpcHandlers,
   type ServerCallContext,
 } from "../../../ports/rpc.ts";
@@ -50,10 +51,16 @@ export function serveLastingStreams(handlers: RpcHandlers, deps: LastingServerDe
             context,
           );
         } else {
-          const handler = findHandler(handlers, header.path, "stream");
-          for await (const message of handler.stream(call.requests(), context)) {
-            if (call.signal.aborted) break;
-            yield encodeFrame(FRAME.message, message);
+          call.start(findHandler(handlers, header.path, "stream"), context);
+          try {
+            for (
+              let message = await call.read();
+              message !== undefined;
+              message = await call.read()
+            )
+              yield encodeFrame(FRAME.message, message);
+          } finally {
+            await call.endResponses();
           }
         }
       } catch (error) {
@@ -113,6 +120,27 @@ class IncomingCall {
   readonly #unread: (Uint8Array | undefined)[] = [];
   #wakeReader: (() => void) | undefined;
   #wakeWriter: (() => void) | undefined;
+  /**
+   * A finished generator keeps its variables, such as a whole snapshot. So does the generator of an
+   * idle stream, which therefore must never hold this one.
+   */
+  #responses: AsyncIterator<Uint8Array> | undefined;
+
+  start(handler: Extract<RpcHandler, { stream: unknown }>, context: ServerCallContext): void {
+    this.#responses = handler.stream(this.#requests(), context)[Symbol.asyncIterator]();
+  }
+
+  /** Returns the next response, or undefined if the call has ended or is cancelled. */
+  async read(): Promise<Uint8Array | undefined> {
+    const { done, value } = await this.#responses!.next();
+    return done || this.signal.aborted ? undefined : value;
+  }
+
+  async endResponses(): Promise<void> {
+    const responses = this.#responses;
+    this.#responses = undefined;
+    await responses?.return?.();
+  }
 
   /** Resolves when there is room for another request. */
   deliver(request: Uint8Array | undefined): Promise<void> | undefined {
@@ -123,7 +151,7 @@ class IncomingCall {
     return new Promise((resolve) => (this.#wakeWriter = resolve));
   }
 
-  async *requests(): AsyncGenerator<Uint8Array> {
+  async *#requests(): AsyncGenerator<Uint8Array> {
     for (;;) {
       if (this.#unread.length === 0 && !this.signal.aborted)
         await new Promise<void>((resolve) => (this.#wakeReader = resolve));
