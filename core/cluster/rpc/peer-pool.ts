@@ -24,6 +24,12 @@ export interface PeerPoolDeps {
 /** Loki's `ingester_client.pool_config`. */
 export const POOL_CHECKS = { checkIntervalMs: 15_000, checkTimeoutMs: 1000 } as const;
 
+/**
+ * A member may be silent for this long. Collecting a large heap under a CPU limit takes seconds, and
+ * the queries that a disconnection restarts would add to the member's load.
+ */
+const MAX_PAUSE_MS = 10_000;
+
 export class PeerPool {
   readonly #deps: PeerPoolDeps;
   readonly #peers = new Map<string, RpcPeer>();
@@ -59,21 +65,26 @@ export class PeerPool {
     while (!signal.aborted) {
       await clock.sleep(checkIntervalMs > 0 ? checkIntervalMs : MAX_TIMER_MS, signal);
       if (!signal.aborted)
-        await Promise.all([...this.#peers.keys()].map((address) => this.#check(address)));
+        await Promise.all([...this.#peers.keys()].map((address) => this.#check(address, signal)));
     }
     for (const address of [...this.#peers.keys()]) this.#drop(address);
   }
 
-  async #check(address: string): Promise<void> {
-    const { getActiveAddresses, checkTimeoutMs: timeoutMs } = this.#deps;
+  async #check(address: string, signal: AbortSignal): Promise<void> {
+    const { clock, getActiveAddresses, checkTimeoutMs: timeoutMs } = this.#deps;
     if (getActiveAddresses !== undefined && !getActiveAddresses().has(address))
       return this.#drop(address);
     const peer = this.getPeer(address);
-    const isServing = async () =>
-      (await callUnary(peer, HEALTH.check, {}, { timeoutMs }).catch(() => UNKNOWN)).status ===
-      SERVING;
-    // Check twice, since one late response may only mean that either side was busy.
-    if ((await isServing()) || (await isServing())) return;
+    const startMs = clock.ticksMs();
+    for (let checks = 1; ; checks++) {
+      const sentMs = clock.ticksMs();
+      const response = callUnary(peer, HEALTH.check, {}, { timeoutMs, signal });
+      if ((await response.catch(() => UNKNOWN)).status === SERVING) return;
+      const nowMs = clock.ticksMs();
+      const mayBePaused = nowMs - sentMs > timeoutMs / 2 && nowMs - startMs < MAX_PAUSE_MS;
+      // One failure may only mean that this side was busy.
+      if (checks > 1 && !mayBePaused) break;
+    }
     // The connection may have been replaced meanwhile.
     if (this.#peers.get(address) === peer) this.#drop(address);
   }
