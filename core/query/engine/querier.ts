@@ -10,7 +10,7 @@ import { printMatchers } from "../../lib/labels/matcher.ts";
 import type { LogExpr } from "../../logql/syntax/ast.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import { maxBigInt } from "../../model/bigints.ts";
-import { BadRequest, ReaderLost } from "../../model/errors.ts";
+import { BadRequest, ReaderLost, Unavailable } from "../../model/errors.ts";
 import type { LabelPolicy } from "../../model/label-policy.ts";
 import type { QueryResult } from "../../model/result.ts";
 import { newScanStats } from "../../model/stats.ts";
@@ -343,7 +343,8 @@ export class Querier implements QueryService {
 
   /**
    * Runs `work` under the query's timeout and memory limits. If an ingester fails to run an
-   * aggregation that was pushed down to it, `work` is retried without pushdown.
+   * aggregation that was pushed down to it, `work` is retried without pushdown. One that has only
+   * become unavailable first leaves its part to the others, since fetching all lines costs far more.
    */
   async #execute<T>(
     scope: Scope,
@@ -356,11 +357,13 @@ export class Querier implements QueryService {
         const { timeLimit, context } = this.#createContext(scope, signal, memory);
         return timeLimit.run(() => work({ ...context, allowsPushdown }));
       });
-    try {
-      return await attempt(true);
-    } catch (error) {
-      if (!(error instanceof ReaderLost)) throw error;
-      return await attempt(false);
+    for (let isFirst = true; ; isFirst = false) {
+      try {
+        return await attempt(true);
+      } catch (error) {
+        if (!(error instanceof ReaderLost)) throw error;
+        if (!(isFirst && error.cause instanceof Unavailable)) return await attempt(false);
+      }
     }
   }
 

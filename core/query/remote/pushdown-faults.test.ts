@@ -72,9 +72,10 @@ test("an ingester that crashes or fails is replaced at once", async () => {
   }
 });
 
-test("a hung ingester is replaced after two seconds", async () => {
-  const { tookMs } = await queryWithFault((name, { links }) => links.set(name, "silent"));
+test("a hung ingester is replaced after two seconds, and the others aggregate its lines", async () => {
+  const { tookMs, bytes } = await queryWithFault((name, { links }) => links.set(name, "silent"));
   assert.ok(tookMs >= 1500 && tookMs <= 2500, `${tookMs} ms`);
+  assert.ok(bytes < MAX_PUSHDOWN_TRAFFIC_BYTES, `${bytes} bytes`);
 });
 
 test("a query waits for a slow ingester that sends keepalives", async () => {
