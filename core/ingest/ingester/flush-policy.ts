@@ -42,6 +42,9 @@ export function flushReason(
 /**
  * Returns the streams with chunks to flush, longest waiting first. Calls `onEmptyStream` for each
  * stream that has no chunks.
+ *
+ * A forced flush has the same order on all replicas. One that reached a stream long after its owner
+ * would keep a chunk that the others have released, which every query must compare with the store.
  */
 export async function findStreamsToFlush(
   instances: Iterable<Instance>,
@@ -63,7 +66,9 @@ export async function findStreamsToFlush(
       if (++visited % STREAMS_PER_STEP === 0) await pacer.step();
     }
   }
-  return due.sort((a, b) => a.sinceMs - b.sinceMs);
+  return force && deps.settings.isReplicated
+    ? due.sort((a, b) => a.stream.hash32 - b.stream.hash32)
+    : due.sort((a, b) => a.sinceMs - b.sinceMs);
 }
 
 /**
