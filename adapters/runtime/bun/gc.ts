@@ -83,6 +83,9 @@ export function watchBufferPool(signal: AbortSignal): void {
 
 /** Above this fraction of the memory limit, `watchLimit` starts to run blocking collections. */
 const NEAR_RATIO = 3 / 4;
+/** A large process waits until only this much is free, since its collections take a second. */
+const NEAR_FREE_BYTES = 160 << 20;
+const NEAR_FREE_RATIO = 1 / 8;
 /** The growth since the last collection, as a fraction of the limit, that triggers the next one. */
 const NEAR_GROWTH_RATIO = 1 / 32;
 /** If that is more, it may grow by this share of the memory that is free beyond a reserve. */
@@ -114,15 +117,15 @@ export function watchLimit(
   let baseline = 0;
   /** The resident pages of files, which the kernel drops before it kills a process. */
   let mappedBytes = 0;
+  const freeBytes = Math.max(NEAR_FREE_BYTES, NEAR_FREE_RATIO * limit);
   /** Collects if necessary, and returns the time until the next poll. */
   const check = () => {
     const rss = process.memoryUsage.rss();
     baseline = Math.min(baseline, rss);
     if (rss < limit / 2) return SLOW_POLL_MS;
     const spareBytes = SPARE_GROWTH_RATIO * (limit - baseline + mappedBytes - MIN_FREE_BYTES);
-    if (
-      rss < Math.max(NEAR_RATIO * limit, baseline + Math.max(NEAR_GROWTH_RATIO * limit, spareBytes))
-    )
+    const nearBytes = Math.max(NEAR_RATIO * limit, limit + mappedBytes - freeBytes);
+    if (rss < Math.max(nearBytes, baseline + Math.max(NEAR_GROWTH_RATIO * limit, spareBytes)))
       return POLL_MS;
     releasePooledBuffers();
     const tookMs = collectBlocking();
