@@ -334,7 +334,7 @@ export class PushWalWriter {
       ref: fingerprint,
       labels,
     }));
-    const out = this.#writers.pop() ?? new ByteWriter(1 << 16);
+    const out = this.#writers.pop() ?? new ByteWriter(4 << 10);
     const records: Uint8Array[] = [];
     if (series.length > 0) encodeSeries(out, { tenant, series });
     const seriesEnd = out.size;
