@@ -30,6 +30,71 @@ export interface CopySummary extends Digest {
   readonly rows: number;
 }
 
+const NUMBERS_PER_SUMMARY = 5;
+export const SUMMARY_BYTES = NUMBERS_PER_SUMMARY * Int32Array.BYTES_PER_ELEMENT;
+
+/** One ingester's summaries, by position. A query may have 100,000, so they are no objects. */
+export class CopySummaries {
+  readonly length: number;
+  readonly #numbers: Int32Array;
+
+  /** The buffer has `SUMMARY_BYTES` for each summary. */
+  constructor(buffer: ArrayBufferLike, length = buffer.byteLength / SUMMARY_BYTES) {
+    this.length = length;
+    this.#numbers = new Int32Array(buffer, 0, NUMBERS_PER_SUMMARY * length);
+  }
+
+  get bytes(): Uint8Array {
+    return new Uint8Array(this.#numbers.buffer, 0, this.#numbers.byteLength);
+  }
+
+  set(position: number, { token, rank, rows, a, b }: CopySummary): void {
+    let offset = NUMBERS_PER_SUMMARY * position;
+    this.#numbers[offset++] = token;
+    this.#numbers[offset++] = rank;
+    this.#numbers[offset++] = rows;
+    this.#numbers[offset++] = a;
+    this.#numbers[offset] = b;
+  }
+
+  at(position: number): CopySummary {
+    const offset = NUMBERS_PER_SUMMARY * position;
+    const [token = 0, rank = 0, rows = 0, a = 0, b = 0] = this.#numbers.subarray(offset);
+    return { token, rank, rows, a, b };
+  }
+
+  token(position: number): number {
+    return this.#numbers[NUMBERS_PER_SUMMARY * position]!;
+  }
+
+  rank(position: number): number {
+    return this.#numbers[NUMBERS_PER_SUMMARY * position + 1]!;
+  }
+
+  rows(position: number): number {
+    return this.#numbers[NUMBERS_PER_SUMMARY * position + 2]!;
+  }
+
+  /** Whether both copies have a digest, and the same. */
+  hasEqualDigest(position: number, other: CopySummaries, otherPosition: number): boolean {
+    const offset = NUMBERS_PER_SUMMARY * position;
+    const otherOffset = NUMBERS_PER_SUMMARY * otherPosition;
+    return (
+      this.#numbers[offset + 3] === other.#numbers[otherOffset + 3] &&
+      this.#numbers[offset + 4] === other.#numbers[otherOffset + 4] &&
+      this.rows(position) >= 0 &&
+      other.rows(otherPosition) >= 0
+    );
+  }
+
+  countOwned(): number {
+    let count = 0;
+    for (let position = 0; position < this.length; position++)
+      if (this.rank(position) === 0) count++;
+    return count;
+  }
+}
+
 /** Returns the half-open time range that the cells cover. */
 export function coveredRange({ widthMs, firstCell, sums }: Digests): {
   fromMs: number;

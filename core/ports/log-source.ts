@@ -68,6 +68,11 @@ export interface StreamPass {
   readonly count: number;
   /** With more streams in the pass, a source may throw TooManyStreams. 0 is no limit. */
   readonly maxStreams: number;
+  /**
+   * Set on a scan's first try. If one source refuses it, the others list their streams again, so
+   * they should refuse it too even if they could list more.
+   */
+  readonly isTentative?: boolean;
 }
 
 /**
@@ -110,6 +115,33 @@ export interface ReadHints {
   readonly page?:
     | { readonly direction: "forward" | "backward"; readonly limit: number }
     | undefined;
+  /**
+   * Lets a remote source leave streams out of its list. It passes them here, with the array that it
+   * is about to return. A wrapper never sees them, so the caller may use them only if it receives that
+   * very array. Otherwise, and after a ReaderLost error, it must retry without this hint, which a
+   * wrapper that hides anything should therefore remove. It requires `page` or `allowsPushdown`.
+   */
+  readonly onUnlisted?:
+    | ((unlisted: readonly UnlistedStreams[], list: readonly StreamSpans[]) => void)
+    | undefined;
+}
+
+/** Returns the hints that a wrapper which hides streams or lines should pass on. */
+export function requireFullList({ onUnlisted: _onUnlisted, ...hints }: ReadHints = {}): ReadHints {
+  return hints;
+}
+
+/**
+ * Lines of one ingester, in streams of which the querier knows no labels. No listed span has any of
+ * them. With a page, they come after the first `limit` lines that are listed.
+ */
+export interface UnlistedStreams extends Pick<BaseSpan, "minTime" | "maxTime"> {
+  /** The streams that the list has no other span of. */
+  readonly count: number;
+  /** 0 with a page. */
+  readonly lineBytes: number;
+  /** Like `RemoteReader.collect`, for all of the lines. */
+  collect(work: Uint8Array): Promise<Uint8Array>;
 }
 
 /**

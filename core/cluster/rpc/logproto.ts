@@ -211,7 +211,12 @@ export const LABEL_TO_VALUES_RESPONSE = message({
   labels: [1, mapOf(LABEL_RESPONSE)],
 });
 
-export const STREAM_PASS = message({ index: [1, uint], count: [2, uint], maxStreams: [3, uint] });
+export const STREAM_PASS = message({
+  index: [1, uint],
+  count: [2, uint],
+  maxStreams: [3, uint],
+  isTentative: [4, bool],
+});
 
 export const CHUNK_REFS_REQUEST = message({
   from: [1, int],

@@ -5,7 +5,9 @@
  *
  * - `opening` returns a summary of each matching stream, the chunks of the streams that the ingester
  *   owns, and its status. With `page`, a second response has the first lines of those streams, up to
- *   their share of the limit, and only the chunks that matter for that page.
+ *   their share of the limit, and only the chunks that matter for that page. From `minUnlisted`
+ *   streams on, only those with a stored chunk or with lines in a page are described. Without a
+ *   page, the others get an outline.
  * - `describe` returns the chunks of some streams, with their digests.
  * - `windows` (time ranges of streams) with `work`, an encoded plan, returns their aggregate.
  * - `windows` with `page` returns their first lines in time order. With a `start` in place of
@@ -15,8 +17,9 @@
  * Requests and responses may be split into several messages, ending with `isLast`. An empty
  * response is a keepalive. A query may list 100,000 streams, so lists are packed into columns.
  */
+import { concatBytes } from "../../lib/compress/concat.ts";
 import type { ChunkRef, FlushedChunk } from "../../model/chunk-ref.ts";
-import type { CopySummary, Digest } from "../../model/digests.ts";
+import { CopySummaries, type Digest, SUMMARY_BYTES } from "../../model/digests.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { StreamWindow } from "../../ports/log-source.ts";
 import { STREAM_PASS } from "./logproto.ts";
@@ -44,6 +47,8 @@ const OPENING = message({
   log: [6, bytes],
   isBackward: [7, bool],
   pass: [8, STREAM_PASS],
+  /** 0 has all owned streams described. */
+  minUnlisted: [9, uint],
 });
 
 const TIME = message({ time: [1, int64] });
@@ -60,6 +65,8 @@ export const SNAPSHOT_REQUEST = message({
   page: [6, PAGE],
   /** For each window; 0 is no limit. */
   maxBytes: [7, uint],
+  /** For `describe`. */
+  omitsDigests: [8, bool],
 });
 
 const STREAMS = message({
@@ -96,37 +103,57 @@ export const SNAPSHOT_RESPONSE = message({
   isLast: [9, bool],
   /** The only response to an opening that selects more streams than its pass allows: their number. */
   tooManyStreams: [10, uint],
+  outlines: [11, bytes],
+  /** With the status: the streams of all tenants in the ingester's memory. */
+  heldStreams: [12, uint],
 });
 
 export type SnapshotRequest = MessageOf<typeof SNAPSHOT_REQUEST>;
 export type SnapshotResponse = MessageOf<typeof SNAPSHOT_RESPONSE>;
 
-export const SUMMARY_BYTES = 20;
+export function decodeSummaries(messages: readonly Uint8Array[]): CopySummaries {
+  const size = messages.reduce((sum, { length }) => sum + length, 0);
+  return new CopySummaries(copyRecords(concatBytes(messages, size), SUMMARY_BYTES));
+}
 
-export function encodeSummaries(copies: readonly CopySummary[]): Uint8Array {
-  const numbers = new Int32Array((SUMMARY_BYTES / 4) * copies.length);
+/** What a querier needs to tell whether an owned stream may overlap stored chunks. */
+export interface StreamOutline {
+  readonly position: number;
+  /** The result of `hashLabels32`. */
+  readonly hash32: number;
+  /** The bounds of its chunks, rounded up. */
+  readonly minMs: number;
+  readonly maxMs: number;
+  readonly lineBytes: number;
+}
+
+export const OUTLINE_BYTES = 40;
+
+export function encodeOutlines(outlines: readonly StreamOutline[]): Uint8Array {
+  const numbers = new Float64Array((OUTLINE_BYTES / 8) * outlines.length);
   let offset = 0;
-  for (const { token, rank, rows, a, b } of copies) {
-    numbers[offset++] = token;
-    numbers[offset++] = rank;
-    numbers[offset++] = rows;
-    numbers[offset++] = a;
-    numbers[offset++] = b;
+  for (const { position, hash32, minMs, maxMs, lineBytes } of outlines) {
+    numbers[offset++] = position;
+    numbers[offset++] = hash32;
+    numbers[offset++] = minMs;
+    numbers[offset++] = maxMs;
+    numbers[offset++] = lineBytes;
   }
   return new Uint8Array(numbers.buffer);
 }
 
-/** Appends to `copies`. */
-export function decodeSummaries(encoded: Uint8Array, copies: CopySummary[]): void {
-  const numbers = new Int32Array(copyRecords(encoded, SUMMARY_BYTES));
-  for (let offset = 0; offset < numbers.length; ) {
-    copies.push({
-      token: numbers[offset++]!,
-      rank: numbers[offset++]!,
-      rows: numbers[offset++]!,
-      a: numbers[offset++]!,
-      b: numbers[offset++]!,
-    });
+export function* decodeOutlines(messages: readonly Uint8Array[]): Generator<StreamOutline> {
+  for (const encoded of messages) {
+    const numbers = new Float64Array(copyRecords(encoded, OUTLINE_BYTES));
+    for (let offset = 0; offset < numbers.length; ) {
+      yield {
+        position: numbers[offset++]!,
+        hash32: numbers[offset++]!,
+        minMs: numbers[offset++]!,
+        maxMs: numbers[offset++]!,
+        lineBytes: numbers[offset++]!,
+      };
+    }
   }
 }
 
@@ -147,20 +174,21 @@ export function encodeFlushed(chunks: readonly FlushedChunk[]): Uint8Array {
   return new Uint8Array(numbers.buffer);
 }
 
-/** Appends to `chunks`. */
-export function decodeFlushed(encoded: Uint8Array, chunks: FlushedChunk[]): void {
-  const numbers = new Float64Array(copyRecords(encoded, FLUSHED_BYTES));
-  const fingerprints = new BigUint64Array(numbers.buffer);
-  for (let offset = 0; offset < numbers.length; ) {
-    const fingerprint = fingerprints[offset++]!;
-    const ref = {
-      fromMs: numbers[offset++]!,
-      throughMs: numbers[offset++]!,
-      checksum: numbers[offset++]!,
-      kb: numbers[offset++]!,
-      entries: numbers[offset++]!,
-    };
-    chunks.push({ fingerprint, ref });
+export function* decodeFlushed(messages: readonly Uint8Array[]): Generator<FlushedChunk> {
+  for (const encoded of messages) {
+    const numbers = new Float64Array(copyRecords(encoded, FLUSHED_BYTES));
+    const fingerprints = new BigUint64Array(numbers.buffer);
+    for (let offset = 0; offset < numbers.length; ) {
+      const fingerprint = fingerprints[offset++]!;
+      const ref = {
+        fromMs: numbers[offset++]!,
+        throughMs: numbers[offset++]!,
+        checksum: numbers[offset++]!,
+        kb: numbers[offset++]!,
+        entries: numbers[offset++]!,
+      };
+      yield { fingerprint, ref };
+    }
   }
 }
 

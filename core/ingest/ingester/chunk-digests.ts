@@ -41,6 +41,7 @@ export class ChunkDigests implements Digest {
   add(lanes: Uint32Array, hashes: Int32Array, row: number, first = 0): void {
     const timeMs = toMsCeil(lanes[2 * row]!, lanes[2 * row + 1]! | 0);
     this.#rows++;
+    if (this.#snapshot !== undefined) this.#cells = this.#cells.slice();
     this.#snapshot = undefined;
     let cell = Math.floor(timeMs / this.#widthMs) - this.#firstCell;
     if (cell < 0 || cell >= this.#cellCount) cell = this.#addCell(timeMs);
@@ -66,13 +67,9 @@ export class ChunkDigests implements Digest {
     return { a, b };
   }
 
-  /** Returns an immutable copy. */
+  /** Returns an immutable copy. It shares the cells until the next row is added. */
   snapshot(): Digests {
-    if (this.#snapshot !== undefined) return this.#snapshot;
-    const sums = new Int32Array(2 * this.#cellCount + 2);
-    for (let index = 2; index < sums.length; index++)
-      sums[index] = sums[index - 2]! + this.#cells[index - 2]!;
-    this.#snapshot = { widthMs: this.#widthMs, firstCell: this.#firstCell, sums };
+    this.#snapshot ??= new DigestSnapshot(this.#widthMs, this.#firstCell, this.#cells);
     return this.#snapshot;
   }
 
@@ -105,5 +102,25 @@ export class ChunkDigests implements Digest {
     this.#firstCell = firstCell;
     this.#cellCount = count;
     return Math.floor(timeMs / widthMs) - firstCell;
+  }
+}
+
+/** A query takes one of each chunk but uses few, so the sums are computed on each use. */
+class DigestSnapshot implements Digests {
+  readonly widthMs: number;
+  readonly firstCell: number;
+  readonly #cells: readonly number[];
+
+  constructor(widthMs: number, firstCell: number, cells: readonly number[]) {
+    this.widthMs = widthMs;
+    this.firstCell = firstCell;
+    this.#cells = cells;
+  }
+
+  get sums(): Int32Array {
+    const sums = new Int32Array(this.#cells.length + 2);
+    for (let index = 2; index < sums.length; index++)
+      sums[index] = sums[index - 2]! + this.#cells[index - 2]!;
+    return sums;
   }
 }

@@ -4,7 +4,7 @@
  */
 
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
-import type { CopySummary, Digest, Digests } from "../../model/digests.ts";
+import { CopySummaries, type Digest, type Digests, SUMMARY_BYTES } from "../../model/digests.ts";
 import { nsToMsCeil } from "../../model/time.ts";
 import type { Select } from "../../ports/log-source.ts";
 import { ChunkSpan } from "./chunk-span.ts";
@@ -13,17 +13,22 @@ import { getStreamToken } from "./ownership.ts";
 import { selectStreams } from "./source.ts";
 import type { Stream } from "./stream.ts";
 
-export interface StreamCopy extends CopySummary {
-  readonly stream: Stream;
-  /** The owner's snapshot is of the same moment as its digest. */
-  chunks: readonly ChunkSnapshot[] | undefined;
-}
-
-export interface ChunkSnapshot {
+/** The inherited digest changes whenever the chunk gets an entry. */
+export interface ChunkSnapshot extends Digest {
   readonly span: ChunkSpan;
   readonly digests: Digests | undefined;
-  /** It changes whenever the chunk gets an entry. */
-  readonly version: Digest;
+}
+
+/** The copies of a snapshot, by position. */
+export interface StreamCopies {
+  readonly streams: readonly Stream[];
+  readonly summaries: CopySummaries;
+  /**
+   * Returns a copy's snapshot. That of an owned stream is of the same moment as its digest. Another
+   * is taken on the first call, and only has more lines, except for those that have left memory
+   * because all queriers find them in the store.
+   */
+  getChunks(position: number): readonly ChunkSnapshot[];
 }
 
 /**
@@ -33,7 +38,7 @@ export interface ChunkSnapshot {
 const ALIGNMENT_MS = 1 << 16;
 const STREAMS_PER_STEP = 256;
 /** The memory of a listed copy, and of the snapshot of one of its chunks besides its span. */
-const COPY_BYTES = 100;
+const COPY_BYTES = SUMMARY_BYTES + 30;
 const SNAPSHOT_BYTES = 100;
 
 /**
@@ -45,23 +50,26 @@ export async function listCopies(
   select: Select,
   pacer: Pacer,
   admit?: (streams: number) => void,
-): Promise<StreamCopy[]> {
+): Promise<StreamCopies> {
   const { tenant, from, through } = select;
   const instance = ingester.find(tenant);
-  if (instance === undefined) return [];
   const ownership = ingester.ownership;
   ownership?.refresh();
   const firstMs = nsToMsCeil(from);
   const lastMs = nsToMsCeil(through - 1n);
   const fromMs = Math.floor(firstMs / ALIGNMENT_MS) * ALIGNMENT_MS;
   const endMs = Math.ceil((nsToMsCeil(through) + 1) / ALIGNMENT_MS) * ALIGNMENT_MS;
-  const streams = selectStreams(instance, select);
-  admit?.(streams.length);
+  const selected = instance === undefined ? [] : selectStreams(instance, select);
+  admit?.(selected.length);
+  select.memory?.reserve(COPY_BYTES * selected.length);
   const nowMs = ingester.deps.clock.ticksMs();
-  const copies: StreamCopy[] = [];
-  for (let position = 0; position < streams.length; position++) {
-    if (position % STREAMS_PER_STEP === STREAMS_PER_STEP - 1) await pacer.step();
-    const stream = streams[position]!;
+  const streams: Stream[] = [];
+  const buffer = new ArrayBuffer(SUMMARY_BYTES * selected.length);
+  const summaries = new CopySummaries(buffer);
+  const snapshots: (readonly ChunkSnapshot[] | undefined)[] = [];
+  for (let index = 0; index < selected.length; index++) {
+    if (index % STREAMS_PER_STEP === STREAMS_PER_STEP - 1) await pacer.step();
+    const stream = selected[index]!;
     // Starting from the hash keeps apart the streams that share a token and their lines.
     let a = stream.hash32;
     let b = 0;
@@ -79,36 +87,35 @@ export async function listCopies(
     if (rows === 0) continue;
     const rank = ownership?.locate(tenant, stream).rank ?? 0;
     const token = getStreamToken(tenant, stream);
-    const copy = { stream, token, rank, a, b, rows: hasDigests ? rows : -1, chunks: undefined };
-    select.memory?.reserve(COPY_BYTES);
-    if (rank === 0) takeSnapshot(ingester, copy, select, nowMs);
-    copies.push(copy);
+    summaries.set(streams.length, { token, rank, a, b, rows: hasDigests ? rows : -1 });
+    streams.push(stream);
+    snapshots.push(rank === 0 ? takeSnapshot(ingester, stream, select, nowMs) : undefined);
   }
-  if (copies.length > 0) ingester.liveIndex?.noteRemoteQuery(instance, copies.length);
-  return copies;
+  if (streams.length > 0) ingester.liveIndex?.noteRemoteQuery(instance!, streams.length);
+  return {
+    streams,
+    summaries: new CopySummaries(buffer, streams.length),
+    getChunks: (position) =>
+      (snapshots[position] ??= takeSnapshot(ingester, streams[position]!, select)),
+  };
 }
 
-/**
- * Returns the copy's snapshot, and takes it first if need be. A later one only has more lines,
- * except for those that have left memory because all queriers find them in the store.
- */
-export function takeSnapshot(
+function takeSnapshot(
   { deps: { codecs, clock } }: Ingester,
-  copy: StreamCopy,
+  stream: Stream,
   select: Select,
   nowMs = clock.ticksMs(),
 ): readonly ChunkSnapshot[] {
-  if (copy.chunks !== undefined) return copy.chunks;
   const chunks: ChunkSnapshot[] = [];
-  for (const chunk of copy.stream.chunks) {
+  for (const chunk of stream.chunks) {
     if (chunk.expiresMs !== undefined && chunk.expiresMs < nowMs) continue;
     const span = ChunkSpan.create(chunk, select, codecs);
     if (span === undefined) continue;
     const { digests, builder } = chunk;
-    const version = { a: digests?.a ?? builder.rows, b: digests?.b ?? builder.uncompressedSize };
-    chunks.push({ span, digests: digests?.snapshot(), version });
+    const a = digests?.a ?? builder.rows;
+    const b = digests?.b ?? builder.uncompressedSize;
+    chunks.push({ span, digests: digests?.snapshot(), a, b });
   }
   select.memory?.reserve(SNAPSHOT_BYTES * chunks.length);
-  copy.chunks = chunks;
   return chunks;
 }

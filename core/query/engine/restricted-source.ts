@@ -11,7 +11,12 @@ import { compileSelectors } from "../../lib/labels/label-policy.ts";
 import { labelsKey, labelValue } from "../../lib/labels/labels.ts";
 import type { StreamId } from "../../model/block.ts";
 import type { LabelPolicy } from "../../model/label-policy.ts";
-import type { LogSource, Select, StreamVolume } from "../../ports/log-source.ts";
+import {
+  type LogSource,
+  requireFullList,
+  type Select,
+  type StreamVolume,
+} from "../../ports/log-source.ts";
 import { sortByBytes } from "../../storage/tsdb/strings.ts";
 import type { SubscribeToTail } from "./tail.ts";
 
@@ -27,7 +32,7 @@ export function restrictSource(source: LogSource, policy: LabelPolicy): LogSourc
 
     async streams(select, hints) {
       const restricted = restrictSelect(select, policy);
-      const found = await source.streams(restricted, hints);
+      const found = await source.streams(restricted, requireFullList(hints));
       return found.filter(({ stream }) => restricted.wants(stream));
     },
 

@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { chooseCopies } from "./choose-copies.ts";
+import { rounds } from "../../../fixtures/rounds.ts";
+import { CopySummaries, SUMMARY_BYTES } from "../../model/digests.ts";
+import { Random } from "../../sim/random.ts";
+import { type Copy, chooseCopies, confirmCopies } from "./choose-copies.ts";
 
 const REPLICATION = { replicationFactor: 3, zoneAware: false };
 const toMember = (id: string) => ({ id, address: id, zone: "" });
@@ -36,4 +39,59 @@ test("a larger copy is always read, and replaces only an owner that acknowledged
 
 test("copies without a digest are all read", () => {
   assert.equal(choose({ a: -1, b: -1, c: -1 }), "a,b,c");
+});
+
+test("packed summaries lead to the same copies as objects", () => {
+  for (let seed = 1; seed <= rounds(200); seed++) {
+    const random = new Random(seed);
+    // Some tokens are shared, and some streams have two owners or none.
+    const tokens = Array.from({ length: random.int(0, 60) }, () => random.int(-100, 100) << 20);
+    const plain = ["a", "b", "c"].map((id, member) => ({
+      member: toMember(id),
+      summaries: tokens.flatMap((token, stream) => {
+        const rank = random.chance(0.1) ? random.int(0, 3) : (member + stream) % 3;
+        const rows = random.chance(0.2) ? random.int(-1, 8) : 5;
+        return random.chance(0.1) ? [] : { token, rank, rows, a: stream, b: rows };
+      }),
+    }));
+    const packed = plain.map(({ member, summaries: objects }) => {
+      const summaries = new CopySummaries(new ArrayBuffer(SUMMARY_BYTES * objects.length));
+      for (const [position, summary] of objects.entries()) summaries.set(position, summary);
+      return { member, summaries };
+    });
+    const gaps = random.chance(0.3) ? [toMember("d")] : [];
+    const print = (group: readonly Copy<{ member: { id: string } }>[]) =>
+      group.map((copy) => `${copy.listing.member.id}${copy.position}${copy.replacesFirst}`).join();
+    const { confirmed, others } = confirmCopies(packed, gaps, REPLICATION);
+    const owned = [...confirmed].flatMap(([listing, positions]) =>
+      positions.map((position) => [{ listing, position }]),
+    );
+    assert.ok(owned.every(([copy]) => copy!.listing.summaries.rank(copy!.position) === 0));
+    assert.deepEqual(
+      [...owned, ...others].map(print).sort(),
+      chooseCopies(plain, gaps, REPLICATION).map(print).sort(),
+      `seed ${seed}`,
+    );
+  }
+});
+
+test("a replica with very many larger copies is left out, if the others are a quorum", () => {
+  /** Member c has more of each stream. The others have released every fourth entirely. */
+  const listRead = (streams: number, gaps: readonly string[] = [], replication = REPLICATION) => {
+    const listings = ["a", "b", "c"].map((id, rank) => {
+      const tokens = Array.from({ length: streams }, (_, token) => token);
+      const held = tokens.filter((token) => id === "c" || token % 4 > 0);
+      const summaries = new CopySummaries(new ArrayBuffer(SUMMARY_BYTES * held.length));
+      const rows = id === "c" ? 9 : 1;
+      for (const [at, token] of held.entries())
+        summaries.set(at, { token, rank, rows, a: rows, b: 0 });
+      return { member: toMember(id), summaries };
+    });
+    const { confirmed, others } = confirmCopies(listings, gaps.map(toMember), replication);
+    return [confirmed.get(listings[0]!)!.length, others.flat().length];
+  };
+  assert.deepEqual(listRead(2000), [1500, 0]);
+  assert.deepEqual(listRead(400), [0, 700]);
+  assert.deepEqual(listRead(2000, ["b"]), [0, 3500]);
+  assert.deepEqual(listRead(2000, [], { ...REPLICATION, replicationFactor: 1 }), [0, 3500]);
 });

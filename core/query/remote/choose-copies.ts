@@ -5,7 +5,7 @@
 
 import type { Replication } from "../../cluster/ring/roster.ts";
 import { isMinority } from "../../cluster/ring/roster.ts";
-import type { CopySummary } from "../../model/digests.ts";
+import type { CopySummaries, CopySummary } from "../../model/digests.ts";
 import type { RingIdentity } from "../../ports/ring.ts";
 
 export interface MemberSummaries {
@@ -25,6 +25,143 @@ interface DistinctCopy<Listing> extends Copy<Listing> {
   readonly summary: CopySummary;
   /** The other members that have the same lines. */
   equalMembers?: RingIdentity[];
+}
+
+const MANY_COMPARED_COPIES = 1000;
+
+interface PackedSummaries {
+  readonly member: RingIdentity;
+  readonly summaries: CopySummaries;
+}
+
+export interface ChosenCopies<Listing> {
+  /** The ascending positions of each listing's own streams, of which no other copy is read. */
+  readonly confirmed: ReadonlyMap<Listing, readonly number[]>;
+  /** The groups of the other streams. */
+  readonly others: readonly (readonly Copy<Listing>[])[];
+}
+
+/** Like `chooseAmongMany`, without objects for the streams on whose lines all copies agree. */
+export function confirmCopies<Listing extends PackedSummaries>(
+  listings: readonly Listing[],
+  gaps: readonly RingIdentity[],
+  replication: Replication,
+): ChosenCopies<Listing> {
+  const owners = new OwnerTable(listings.map(({ summaries }) => summaries));
+  const confirmed = new Map<Listing, number[]>();
+  const disputed = listings.map((listing, index) => {
+    const own: number[] = [];
+    const positions: number[] = [];
+    for (let position = 0; position < listing.summaries.length; position++) {
+      const status = owners.classify(index, position);
+      if (status === "owner") own.push(position);
+      else if (status === "disputed") positions.push(position);
+    }
+    confirmed.set(listing, own);
+    const summaries = positions.map((position) => listing.summaries.at(position));
+    return { member: listing.member, summaries, listing, positions };
+  });
+  const others: Copy<Listing>[][] = [];
+  for (const group of chooseAmongMany(disputed, gaps, replication)) {
+    const copies = group.map(({ listing: { listing, positions }, position, replacesFirst }) => ({
+      listing,
+      position: positions[position]!,
+      replacesFirst,
+    }));
+    const { listing, position } = copies[0]!;
+    if (copies.length > 1 || listing.summaries.rank(position) > 0) others.push(copies);
+    else confirmed.get(listing)!.push(position);
+  }
+  for (const positions of confirmed.values()) positions.sort((a, b) => a - b);
+  return { confirmed, others };
+}
+
+/**
+ * A replica whose flush lags has many chunks that the others have stored and released. Comparing
+ * them with the store would take most of a query's time. If the others suffice for a complete read,
+ * its copies are left out, as if it had not responded.
+ */
+function chooseAmongMany<Listing extends MemberSummaries>(
+  listings: readonly Listing[],
+  gaps: readonly RingIdentity[],
+  replication: Replication,
+): Copy<Listing>[][] {
+  const groups = chooseCopies(listings, gaps, replication);
+  const work = countComparedCopies(groups);
+  if (work < MANY_COMPARED_COPIES) return groups;
+  const countRows = ({ summaries }: Listing) => summaries.reduce((sum, { rows }) => sum + rows, 0);
+  const largest = listings.reduce((a, b) => (countRows(b) > countRows(a) ? b : a));
+  const unheard = [...gaps, largest.member];
+  if (!isMinority(unheard, replication)) return groups;
+  const others = listings.filter((listing) => listing !== largest);
+  const fewer = chooseCopies(others, unheard, replication);
+  return 2 * countComparedCopies(fewer) < work ? fewer : groups;
+}
+
+/** Leaves out the owners' copies that are read alone. */
+function countComparedCopies(groups: readonly (readonly Copy<MemberSummaries>[])[]): number {
+  let count = 0;
+  for (const group of groups) {
+    const { listing, position } = group[0]!;
+    if (group.length > 1 || listing.summaries[position]!.rank > 0) count += group.length;
+  }
+  return count;
+}
+
+/** The first copy of rank 0 for each token, in a hash table with open addressing. */
+class OwnerTable {
+  readonly #lists: readonly CopySummaries[];
+  /** For each slot, the index of the owner's list, or -1 if the slot is free. */
+  readonly #owners: Int32Array;
+  readonly #positions: Int32Array;
+  readonly #isDisputed: Uint8Array;
+  readonly #shift: number;
+
+  constructor(lists: readonly CopySummaries[]) {
+    const bits = Math.ceil(Math.log2(lists.reduce((sum, list) => sum + 2 * list.countOwned(), 2)));
+    this.#lists = lists;
+    this.#owners = new Int32Array(2 ** bits).fill(-1);
+    this.#positions = new Int32Array(2 ** bits);
+    this.#isDisputed = new Uint8Array(2 ** bits);
+    this.#shift = 32 - bits;
+    lists.forEach((list, index) => {
+      for (let position = 0; position < list.length; position++)
+        if (list.rank(position) === 0) this.#add(index, position);
+    });
+    lists.forEach((list, index) => {
+      for (let position = 0; position < list.length; position++)
+        if (list.rank(position) > 0) this.#add(index, position);
+    });
+  }
+
+  /** A stream without an owner counts as disputed. */
+  classify(index: number, position: number): "owner" | "equal" | "disputed" {
+    const slot = this.#find(this.#lists[index]!.token(position));
+    if (this.#owners[slot]! < 0 || this.#isDisputed[slot] === 1) return "disputed";
+    return this.#owners[slot] === index && this.#positions[slot] === position ? "owner" : "equal";
+  }
+
+  #add(index: number, position: number): void {
+    const list = this.#lists[index]!;
+    const slot = this.#find(list.token(position));
+    const owner = this.#owners[slot]!;
+    if (owner >= 0) {
+      if (!list.hasEqualDigest(position, this.#lists[owner]!, this.#positions[slot]!))
+        this.#isDisputed[slot] = 1;
+    } else if (list.rank(position) === 0) {
+      this.#owners[slot] = index;
+      this.#positions[slot] = position;
+    }
+  }
+
+  /** Returns the slot of a token, or the free one where it belongs. */
+  #find(token: number): number {
+    const mask = this.#owners.length - 1;
+    for (let slot = Math.imul(token, 0x9e3779b1) >>> this.#shift; ; slot = (slot + 1) & mask) {
+      const owner = this.#owners[slot]!;
+      if (owner < 0 || this.#lists[owner]!.token(this.#positions[slot]!) === token) return slot;
+    }
+  }
 }
 
 /**

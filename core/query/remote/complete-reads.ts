@@ -48,8 +48,8 @@ export interface ReplicaAccess {
 
 export interface CompleteRead<T> {
   readonly value: T;
-  /** The chunks that the same ingesters have flushed recently, with duplicates. */
-  readonly flushed: readonly FlushedChunk[];
+  /** The chunks that the same ingesters have flushed recently, with duplicates. Iterate only once. */
+  readonly flushed: Iterable<FlushedChunk>;
 }
 
 /** What a read that is complete has found out about the ingesters. */

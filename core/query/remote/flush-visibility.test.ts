@@ -86,7 +86,8 @@ async function setup(indexVisibilityDelayMs: number, { isSingleProcess = false }
   await forEachFlusher((flusher) => flusher.sweep({ force: true }));
   await clock.advance(PAST_IDLE_PERIOD_MS);
   for (let number = 1; number < LINES; number++) await push(number);
-  return { clock, countLines, getIndexStats, forEachFlusher, members: cluster.members };
+  const { members } = cluster;
+  return { clock, countLines, getIndexStats, forEachFlusher, members, source, buckets };
 }
 
 for (const [variant, indexVisibilityDelayMs] of [
@@ -139,3 +140,22 @@ for (const isSingleProcess of [false, true]) {
     }
   });
 }
+
+test("lines that are released while a slow query waits for the ingesters need no second listing", async () => {
+  const { clock, countLines, forEachFlusher, members, source, buckets } = await setup(0);
+  const read = source.readWithFlushed.bind(source);
+  source.readWithFlushed = async (...request) => {
+    await clock.advance(10_000);
+    await forEachFlusher((flusher) => flusher.sweep({ force: true }));
+    return await read(...request);
+  };
+  const list = buckets.source.streams.bind(buckets.source);
+  let listings = 0;
+  buckets.source.streams = (...request) => {
+    listings++;
+    return list(...request);
+  };
+  assert.equal(await countLines(), LINES);
+  assert.ok(members.every(({ ingester }) => [...ingester.instances().chunks()].length === 0));
+  assert.equal(listings, 1);
+});

@@ -22,12 +22,13 @@ import type {
   StreamVolume,
 } from "../../ports/log-source.ts";
 import { mergeSortedStrings } from "../../storage/tsdb/strings.ts";
-import type { CompleteRead, CompleteReadsDeps, ReplicaAccess } from "./complete-reads.ts";
+import type { CompleteReadsDeps, ReplicaAccess } from "./complete-reads.ts";
 import { CompleteReads } from "./complete-reads.ts";
 import { createVolumesCall } from "./index-calls.ts";
-import { SnapshotReader } from "./read-snapshots.ts";
+import { type RecentRead, SnapshotReader } from "./read-snapshots.ts";
 import { listSeries, readStreams } from "./read-streams.ts";
 import { StreamCache } from "./stream-cache.ts";
+import { joinStreams } from "./unlisted-streams.ts";
 import { readIngesterSums } from "./volume-sums.ts";
 
 export interface IngestersOptions extends CompleteReadsDeps {
@@ -68,7 +69,7 @@ export class IngestersSource implements LogSource {
   }
 
   async streams(select: Select, hints?: ReadHints): Promise<StreamSpans[]> {
-    return (await this.readWithFlushed(select, hints)).value;
+    return await joinStreams([], await this.readWithFlushed(select, hints), hints);
   }
 
   /**
@@ -78,7 +79,7 @@ export class IngestersSource implements LogSource {
   async readWithFlushed(
     select: Select,
     hints: ReadHints = {},
-  ): Promise<CompleteRead<StreamSpans[]> & { readonly ignoresPasses?: boolean }> {
+  ): Promise<RecentRead & { readonly ignoresPasses?: boolean }> {
     const { clock, release, schema = [], sliceBytes = SLICE_BYTES } = this.#options;
     const shared = {
       select,

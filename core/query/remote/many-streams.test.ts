@@ -26,8 +26,8 @@ const RANGE = { matchers, start: NOW - NS_PER_SECOND, end: NOW + NS_PER_SECOND }
 const SELECT = { tenant: SINGLE_TENANT, matchers, from: RANGE.start, through: RANGE.end };
 const { signal } = new AbortController();
 
-/** Every stream has one line of four bytes. Queries have 12 MiB on each ingester. */
-async function setUp() {
+/** Every stream has one line of four bytes. Queries have `queryMib` on each ingester. */
+async function setUp(queryMib = 12) {
   const ingesters = new TestIngesters(3, { now: NOW, budgetBytes: 256 << 20 });
   Object.assign(ingesters.limits, { maxGlobalStreamsPerUser: 0 });
   const streams = Array.from({ length: STREAMS }, (_, pod) => {
@@ -41,7 +41,7 @@ async function setUp() {
     budget
       .holder("untracked")
       .createReservation()
-      .resize(budget.holder("queries").limitBytes - (12 << 20));
+      .resize(budget.holder("queries").limitBytes - (queryMib << 20));
   }
   const { clock, limits } = ingesters;
   const deps = { clock, search: portableSearch, limits: { forTenant: () => limits } };
@@ -77,6 +77,28 @@ test("a broad scan waits for the snapshots of another, unless that has stalled",
   assert.deepEqual(listed, [STREAMS, STREAMS, STREAMS]);
   assert.equal(takeFastPathUses().snapshots, 3);
   for (const scan of scans) scan.abort();
+});
+
+test("a scan also waits if its snapshot runs out of memory beside a stalled one", {
+  timeout: 120_000,
+}, async () => {
+  const { source, advance } = await setUp(3);
+  const stalled = new AbortController();
+  const scan = new AbortController();
+  const hints = { allowsPushdown: true };
+  takeFastPathUses();
+  const first = source.streams({ ...SELECT, signal: stalled.signal }, hints);
+  await advance(31_000);
+  assert.equal((await first).length, STREAMS);
+  const second = source.streams({ ...SELECT, signal: scan.signal }, hints);
+  second.catch(() => {});
+  await advance(2000);
+  assert.equal(takeFastPathUses().snapshots, 1);
+  stalled.abort();
+  await advance(3000);
+  assert.equal(takeFastPathUses().snapshots, 1);
+  assert.equal((await second).length, STREAMS);
+  scan.abort();
 });
 
 test("sizes come from the ingesters' sums, and a list of all streams is refused", {

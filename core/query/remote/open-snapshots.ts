@@ -19,7 +19,7 @@ export interface MemberListing extends Listing {
 /** How long an ingester is awaited after a quorum has responded. */
 const OWNER_WAIT_MS = 300;
 /** The same for each of many streams. A stand-in would take far longer to read them without an index. */
-const OWNER_WAIT_MS_PER_STREAM = 0.1;
+const OWNER_WAIT_MS_PER_STREAM = 0.25;
 /** One that took longer is awaited only briefly for a while, so that it delays few small queries. */
 const SLOW_OWNER_WAIT_MS = 10;
 const SLOW_FOR_MS = 5000;
@@ -97,8 +97,14 @@ export class SnapshotOpener {
 }
 
 function lacksOwners(listings: readonly Listing[]): boolean {
+  const lists = listings.map(({ summaries }) => summaries);
+  const ownedCount = lists.reduce((sum, list) => sum + list.countOwned(), 0);
+  // This spares long lists the set.
+  if (lists.some(({ length }) => length > ownedCount)) return true;
   const owned = new Set<number>();
-  for (const { summaries } of listings)
-    for (const { rank, token } of summaries) if (rank === 0) owned.add(token);
-  return listings.some(({ summaries }) => summaries.some(({ token }) => !owned.has(token)));
+  for (const list of lists)
+    for (let at = 0; at < list.length; at++) if (list.rank(at) === 0) owned.add(list.token(at));
+  for (const list of lists)
+    for (let at = 0; at < list.length; at++) if (!owned.has(list.token(at))) return true;
+  return false;
 }

@@ -37,6 +37,15 @@ export async function extendPages(
   return new Map(await Promise.all(owners.map(extend)));
 }
 
+/** Whether the pages have the first `limit` lines of their streams. */
+export function reachLimit(pages: readonly Page[], { direction, request }: Options): boolean {
+  const blocks = pages.flatMap((page) => [...page.blocks.values()].flat());
+  const limit = request.limit || Infinity;
+  return pages.every(
+    ({ end }) => end === undefined || countBefore(blocks, end, direction) >= limit,
+  );
+}
+
 function countBefore(blocks: readonly Block[], time: bigint, direction: Direction): number {
   const [from, through] = direction === "forward" ? [-END_OF_TIME, time] : [time + 1n, END_OF_TIME];
   let count = 0;

@@ -144,8 +144,7 @@ export function serveShares(deps: ShareServerDeps): RpcHandlers {
           request.labels.length + (CHUNK_BYTES * request.chunks.length) / FLUSHED_BYTES,
         );
         const labels = request.labels.split("\n").map((text) => streamCache.fromText(text).labels);
-        const chunks: FlushedChunk[] = [];
-        decodeFlushed(request.chunks, chunks);
+        const chunks = [...decodeFlushed([request.chunks])];
         let first = 0;
         for (const { stream, lineBytes: count, minTime, maxTime } of decodeWindows(
           request.windows,

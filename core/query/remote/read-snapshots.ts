@@ -5,11 +5,19 @@
  * those depend on the store's listing, the label policy and pending deletes.
  */
 
+import { decodeFlushed } from "../../cluster/rpc/snapshot.ts";
+import { backoffMs } from "../../lib/concurrency/backoff.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
-import { Corrupt, MemoryExhausted, TooManyStreams, Unavailable } from "../../model/errors.ts";
+import {
+  Corrupt,
+  MemoryExhausted,
+  ReaderLost,
+  TooManyStreams,
+  Unavailable,
+} from "../../model/errors.ts";
 import { FAST_PATHS } from "../../model/fast-paths.ts";
 import type { StreamSpans } from "../../ports/log-source.ts";
-import { chooseCopies } from "./choose-copies.ts";
+import { confirmCopies } from "./choose-copies.ts";
 import type {
   CompleteRead,
   CompleteReads,
@@ -19,15 +27,17 @@ import type {
 import { countCopySets } from "./complete-reads.ts";
 import { IngesterBusy, SnapshotOpener } from "./open-snapshots.ts";
 import { buildLogQuery, createFailover, type IngesterRead } from "./read-streams.ts";
-import { describeCopies, listChunkSpans, listPageSpans } from "./snapshot-spans.ts";
+import { listChunks, listPages, type RecentStreams } from "./unlisted-streams.ts";
 
 type Read = Omit<IngesterRead, keyof ReplicaAccess>;
+export type RecentRead = CompleteRead<StreamSpans[]> & RecentStreams;
 type Memory = NonNullable<Read["select"]["memory"]>;
 
 /** A window's first lines take this fraction of the slice size, and at most this much. */
 const WINDOW_FRACTION = 1 / 8;
 const MAX_WINDOW_BYTES = 256 << 10;
-const BUSY_RETRY_MS = 200;
+/** Each retry makes the other ingesters begin a listing in vain. */
+const BUSY_BACKOFF = { minMs: 200, maxMs: 1000 };
 const BUSY = Symbol("busy");
 
 export class SnapshotReader {
@@ -43,7 +53,7 @@ export class SnapshotReader {
   }
 
   /** Returns undefined unless snapshots give a complete result. The plain way then takes over. */
-  async read(read: Read): Promise<CompleteRead<StreamSpans[]> | undefined> {
+  async read(read: Read): Promise<RecentRead | undefined> {
     const { select, hints, release } = read;
     const { signal } = select;
     // Only these readers abort their signal when they are done, which ends the snapshots.
@@ -54,10 +64,10 @@ export class SnapshotReader {
     const first = await this.#attempt(read, signal);
     if (first !== BUSY) return first;
     return await this.#retryLock.run(async () => {
-      for (;;) {
+      for (let refusals = 1; ; refusals++) {
         const result = await this.#attempt(read, signal);
         if (result !== BUSY) return result;
-        await read.clock.sleep(BUSY_RETRY_MS, signal);
+        await read.clock.sleep(backoffMs(BUSY_BACKOFF, refusals), signal);
       }
     }, signal);
   }
@@ -65,12 +75,14 @@ export class SnapshotReader {
   async #attempt(
     read: Read,
     signal: AbortSignal,
-  ): Promise<CompleteRead<StreamSpans[]> | typeof BUSY | undefined> {
+    isRepeated = false,
+  ): Promise<RecentRead | typeof BUSY | undefined> {
     signal.throwIfAborted();
     const lease = new AbortController();
     const options = { once: true, signal: lease.signal };
     signal.addEventListener("abort", () => lease.abort(signal.reason), options);
-    let result: CompleteRead<StreamSpans[]> | undefined;
+    let result: RecentRead | undefined;
+    let hasLostIngester = false;
     try {
       result = await this.#readSnapshots(read, lease.signal);
     } catch (error) {
@@ -78,9 +90,12 @@ export class SnapshotReader {
       if (error instanceof IngesterBusy) return BUSY;
       const isIngesterFailure = error instanceof Unavailable || error instanceof Corrupt;
       if (!isIngesterFailure || error instanceof MemoryExhausted) throw error;
+      hasLostIngester = error instanceof ReaderLost;
     } finally {
       if (result === undefined) lease.abort(new Unavailable("the snapshots are not used"));
     }
+    // The other ingesters' snapshots cost far less than the plain way.
+    if (hasLostIngester && !isRepeated) return await this.#attempt(read, signal, true);
     if (result !== undefined) FAST_PATHS.snapshots.uses++;
     return result;
   }
@@ -99,6 +114,9 @@ export class SnapshotReader {
       through,
       shards,
       pass: pass && { ...pass, maxStreams: Math.ceil(pass.maxStreams / copySets) },
+      minUnlisted: hints.onUnlisted
+        ? Math.max(1, FAST_PATHS.unlistedStreams.thresholds.minStreams)
+        : 0,
     };
     const request = hints.page && {
       limit: Number.isFinite(hints.page.limit) ? hints.page.limit : 0,
@@ -120,19 +138,16 @@ export class SnapshotReader {
     if (access === undefined) return undefined;
 
     const options = { ...read, withFailover: createFailover({ ...read, ...access }) };
-    const copies = await describeCopies(
-      chooseCopies(listings, access.gaps, access.replication),
-      options,
-    );
-    const value = request
-      ? await listPageSpans(copies, {
+    const copies = confirmCopies(listings, access.gaps, access.replication);
+    const streams = request
+      ? await listPages(copies, {
           ...options,
           request,
           direction: hints.page!.direction,
           maxSpanBytes: 2 * windowBytes,
         })
-      : listChunkSpans(copies, { ...options, allowsPushdown: hints.allowsPushdown ?? false });
-    return { value, flushed: listings.flatMap(({ flushed }) => flushed) };
+      : await listChunks(copies, options);
+    return { ...streams, flushed: decodeFlushed(listings.flatMap(({ flushed }) => flushed)) };
   }
 }
 

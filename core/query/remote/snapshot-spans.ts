@@ -20,9 +20,8 @@ import type { Direction } from "../../ports/query-service.ts";
 import { decodeDigests } from "../../storage/segment/digests.ts";
 import { toUnsizedRef } from "../../storage/store/chunks/ingester-chunks.ts";
 import { toBlockHandle } from "../../storage/store/open-span.ts";
-import type { Copy } from "./choose-copies.ts";
+import type { ChosenCopies, Copy } from "./choose-copies.ts";
 import { findDifferences, type Interval, invertIntervals, sliceDigests } from "./differences.ts";
-import { extendPages } from "./pages.ts";
 import type { Listing, Page, PageRequest } from "./snapshot.ts";
 import { deferLabels, type StreamCache, shouldDeferLabels } from "./stream-cache.ts";
 import { clipWindow, coverBlocks, type SizedWindow } from "./windows.ts";
@@ -35,45 +34,24 @@ export interface SpanOptions {
   readonly withFailover: (span: RemoteSpan, stream: StreamId) => RemoteSpan;
 }
 
-interface DescribedCopy extends Copy<Listing> {
+export interface DescribedCopy extends Copy<Listing> {
   readonly stream: StreamId;
   chunks: readonly ChunkDescription[];
   /** The times at which the copy is read, if not all. */
   intervals: readonly Interval[] | undefined;
 }
 
-/** Leaves out the streams of which a complete page has nothing to report. */
+/** Returns the copies that need another request, with their chunks. */
 export async function describeCopies(
-  groups: readonly (readonly Copy<Listing>[])[],
-  { select, clock, streamCache }: SpanOptions,
+  groups: ChosenCopies<Listing>["others"],
+  options: SpanOptions,
 ): Promise<DescribedCopy[]> {
+  const { select, clock } = options;
   const defers = shouldDeferLabels(groups.length, select);
-  const toCopy = (
-    copy: Copy<Listing>,
-    { labels, hash, chunks }: StreamDescription,
-  ): DescribedCopy => ({
-    listing: copy.listing,
-    position: copy.position,
-    replacesFirst: copy.replacesFirst,
-    stream: defers && hash !== undefined ? deferLabels(labels, hash) : streamCache.fromText(labels),
-    chunks,
-    intervals: undefined,
-  });
   const describe = async (copy: Copy<Listing>) =>
-    toCopy(copy, await copy.listing.snapshot.describe(copy.position));
-  const confirmed: Copy<Listing>[] = [];
-  const pending: Promise<DescribedCopy[]>[] = [];
-  for (const group of groups) {
-    if (group.length === 1 && isOwned(group[0]!)) confirmed.push(group[0]!);
-    else pending.push(Promise.all(group.map(describe)));
-  }
-  const pages = Array.from(new Set(confirmed.map(({ listing }) => listing)), ({ page }) => page);
-  const [compared] = await Promise.all([Promise.all(pending), Promise.all(pages)]);
+    toCopy(copy, await copy.listing.snapshot.describe(copy.position), defers, options);
+  const compared = await Promise.all(groups.map((group) => Promise.all(group.map(describe))));
   const copies: DescribedCopy[] = [];
-  for (const copy of confirmed) {
-    const description = copy.listing.owned.get(copy.position);
-    if (description !== undefined) copies.push(toCopy(copy, description));
-  }
   const range = { fromMs: nsToMsCeil(select.from), endMs: nsToMsCeil(select.through) + 1 };
   const pacer = new Pacer(clock, select.signal);
   for (const group of compared) {
@@ -81,12 +59,42 @@ export async function describeCopies(
     copies.push(...group);
     await pacer.step();
   }
-  const { wants } = select;
+  return filterWanted(copies, select);
+}
+
+/** Returns the copies of an owner's confirmed streams. */
+export function toOwnedCopies(
+  listing: Listing,
+  descriptions: readonly StreamDescription[],
+  options: SpanOptions,
+): DescribedCopy[] {
+  const { select } = options;
+  // The other owners have their streams too.
+  const streams = (descriptions.length * listing.summaries.length) / listing.summaries.countOwned();
+  const defers = shouldDeferLabels(streams, select);
+  const copies = descriptions.map((description) =>
+    toCopy({ listing, position: description.position }, description, defers, options),
+  );
+  return filterWanted(copies, select);
+}
+
+function toCopy(
+  { listing, position, replacesFirst }: Copy<Listing>,
+  { labels, hash, chunks }: StreamDescription,
+  defersLabels: boolean,
+  { streamCache }: SpanOptions,
+): DescribedCopy {
+  const isDeferred = defersLabels && hash !== undefined;
+  const stream = isDeferred ? deferLabels(labels, hash) : streamCache.fromText(labels);
+  return { listing, position, replacesFirst, stream, chunks, intervals: undefined };
+}
+
+function filterWanted(copies: DescribedCopy[], { wants }: Select): DescribedCopy[] {
   return wants ? copies.filter(({ stream }) => wants(stream)) : copies;
 }
 
 function isOwned({ listing, position }: Copy<Listing>): boolean {
-  return listing.summaries[position]!.rank === 0;
+  return listing.summaries.rank(position) === 0;
 }
 
 function narrowToDifferences(first: DescribedCopy, other: DescribedCopy, range: Interval): void {
@@ -142,7 +150,7 @@ function createChunkSpan(
     maxTime,
     bytes: lineBytes,
     storedAs: chunk.storedAs && toUnsizedRef(chunk.storedAs),
-    rank: summaries[position]!.rank,
+    rank: summaries.rank(position),
     version: chunk.version,
     open: () => snapshot.openWindow({ stream: position, minTime, maxTime }),
     digests,
@@ -159,7 +167,7 @@ function toWindow(chunk: ChunkDescription, { fromMs, endMs } = WHOLE[0]!): Sized
   return { minTime: msToNs(minMs - 1) + 1n, maxTime: msToNs(maxMs), lineBytes };
 }
 
-interface PageOptions extends SpanOptions {
+export interface PageOptions extends SpanOptions {
   readonly direction: Direction;
   readonly request: PageRequest;
   /** The memory that an open span takes at most. */
@@ -168,21 +176,17 @@ interface PageOptions extends SpanOptions {
 
 export async function listPageSpans(
   copies: readonly DescribedCopy[],
+  ownedPages: ReadonlyMap<Listing, Page>,
   options: PageOptions,
 ): Promise<StreamSpans[]> {
   const unpaged = new Map<Listing, StreamWindow[]>();
-  const owners = new Set<Listing>();
   for (const copy of copies) {
-    if (isOwned(copy)) owners.add(copy.listing);
     for (const window of isOwned(copy) ? [] : listWindows(copy))
       getOrInsert(unpaged, copy.listing, () => []).push({ ...window, stream: copy.position });
   }
   const requestPage = async ([listing, windows]: [Listing, StreamWindow[]]) =>
     [listing, await listing.snapshot.page(windows, options.request)] as const;
-  const [ownedPages, otherPages] = await Promise.all([
-    extendPages([...owners], options),
-    Promise.all(Array.from(unpaged, requestPage)).then((pages) => new Map(pages)),
-  ]);
+  const otherPages = new Map(await Promise.all(Array.from(unpaged, requestPage)));
   const found: StreamSpans[] = [];
   for (const copy of copies) {
     const page = (isOwned(copy) ? ownedPages : otherPages).get(copy.listing);
@@ -216,10 +220,7 @@ function createPageSpans(
     spans.push({ kind: "remote", minTime, maxTime, bytes: 0, storedAs, open: async () => [] });
   }
   if (end === undefined) return spans;
-  const rest =
-    direction === "forward"
-      ? { minTime: end, maxTime: select.through - 1n }
-      : { minTime: select.from, maxTime: end };
+  const rest = getRangeBeyond(end, select, direction);
   for (const window of listWindows(copy)) {
     const part = clipWindow(window, rest);
     if (part === undefined) continue;
@@ -230,6 +231,13 @@ function createPageSpans(
     spans.push(withFailover({ ...span, isBeyondPage: true }, stream));
   }
   return spans;
+}
+
+/** Returns the part of the query's range that a page has not reached. */
+export function getRangeBeyond(pageEnd: bigint, { from, through }: Select, direction: Direction) {
+  return direction === "forward"
+    ? { minTime: pageEnd, maxTime: through - 1n }
+    : { minTime: from, maxTime: pageEnd };
 }
 
 /** The blocks are in time order, and were reserved when they arrived. */

@@ -14,7 +14,6 @@ import type {
   StreamDescription,
 } from "../../cluster/rpc/snapshot.ts";
 import {
-  decodeFlushed,
   decodeStreams,
   decodeSummaries,
   decodeWindows,
@@ -27,8 +26,7 @@ import { AsyncQueue } from "../../lib/concurrency/async-queue.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import { type Block, EMPTY_BLOCK } from "../../model/block.ts";
-import type { FlushedChunk } from "../../model/chunk-ref.ts";
-import type { CopySummary } from "../../model/digests.ts";
+import type { CopySummaries } from "../../model/digests.ts";
 import {
   Corrupt,
   MemoryExhausted,
@@ -66,14 +64,16 @@ export interface SnapshotDeps extends Pick<Select, "memory"> {
 /** What an ingester reports when its snapshot opens. */
 export interface Listing {
   readonly snapshot: Snapshot;
-  readonly summaries: readonly CopySummary[];
+  readonly summaries: CopySummaries;
   /**
-   * The streams that the ingester owns, by their position among the summaries. With a page, they are
-   * listed when it has arrived.
+   * The streams that the ingester owns and has described, by their position among the summaries. With
+   * a page, they are added when it has arrived.
    */
   readonly owned: ReadonlyMap<number, StreamDescription>;
   readonly status: ReplicaStatus | undefined;
-  readonly flushed: readonly FlushedChunk[];
+  /** These are still encoded, since most are looked at only once. */
+  readonly outlines: readonly Uint8Array[];
+  readonly flushed: readonly Uint8Array[];
   /** The first lines of the owned streams, if they were requested. */
   readonly page: Promise<Page> | undefined;
 }
@@ -92,13 +92,16 @@ export interface Page {
  * timed, so that a stall of this process counts only once.
  */
 const MAX_MISSED_KEEPALIVES = 5;
-/** One more for so many streams: their ingester pauses longer, and giving it up costs more. */
+/** One more for so many selected streams, since giving their ingester up costs more. */
 const STREAMS_PER_KEEPALIVE = 1000;
+/** And one for so many in its memory, which make its garbage collections longer. */
+const HELD_STREAMS_PER_KEEPALIVE = 5000;
 const WINDOWS_PER_MESSAGE = 8000;
 
-/** The estimated heap sizes of a listed span without its digests, and of a summary or a chunk. */
+/** The estimated heap size of a listed span without its digests. */
 export const REMOTE_SPAN_BYTES = 400;
-const LISTED_ITEM_BYTES = 100;
+/** An encoded list takes this multiple of its size, with its copy and the tables that compare it. */
+const LIST_MEMORY_FACTOR = 2;
 const WHOLE_RANGE = { minTime: 0n, maxTime: 0n };
 
 /**
@@ -111,11 +114,12 @@ export class Snapshot implements RemoteReader {
   readonly #mutex = new Semaphore(1);
   readonly #closing = new AbortController();
   readonly #deps: SnapshotDeps;
-  readonly #describeBatch = new Batch((positions: number[]) => this.#describeAll(positions));
+  readonly #describeBatch = new Batch((positions: number[]) => this.describeAll(positions));
   readonly #openBatch = new Batch((windows: StreamWindow[]) =>
     this.#fetchAll(windows, this.#deps.windowBytes),
   );
   readonly #readBatch = new Batch((windows: StreamWindow[]) => this.#fetchAll(windows, 0));
+  readonly #owned = new Map<number, StreamDescription>();
   #isExchanging = false;
   #maxMissed = MAX_MISSED_KEEPALIVES;
 
@@ -142,30 +146,36 @@ export class Snapshot implements RemoteReader {
 
   /** Keepalives are not checked until the listing has arrived, because other ingesters may do. */
   async open(opening: Request["opening"], page: PageRequest | undefined): Promise<Listing> {
-    const summaries: CopySummary[] = [];
-    const owned = new Map<number, StreamDescription>();
-    const flushed: FlushedChunk[] = [];
+    const owned = this.#owned;
+    const encodedSummaries: Uint8Array[] = [];
+    const outlines: Uint8Array[] = [];
+    const flushed: Uint8Array[] = [];
+    const keep = (list: Uint8Array[], encoded: Uint8Array) => {
+      this.#deps.memory?.reserve(LIST_MEMORY_FACTOR * encoded.length);
+      if (encoded.length > 0) list.push(encoded.slice());
+    };
+    let summaries: CopySummaries;
     let status: ReplicaStatus | undefined;
     this.#send({ opening, page });
     try {
       await this.#receive(Infinity, (response) => {
         if (response.tooManyStreams > 0) throw new TooManyStreams(response.tooManyStreams);
-        const countBefore = summaries.length + flushed.length;
-        decodeSummaries(response.summaries, summaries);
-        decodeFlushed(response.flushed, flushed);
-        const count = summaries.length + flushed.length - countBefore;
-        this.#deps.memory?.reserve(LISTED_ITEM_BYTES * count);
+        keep(encodedSummaries, response.summaries);
+        keep(outlines, response.outlines);
+        keep(flushed, response.flushed);
         this.#addStreams(response, owned);
         status ??= response.status;
+        this.#maxMissed += Math.floor(response.heldStreams / HELD_STREAMS_PER_KEEPALIVE);
       });
+      summaries = decodeSummaries(encodedSummaries);
     } catch (error) {
       this.close();
       throw error;
     }
     this.#maxMissed += Math.floor(summaries.length / STREAMS_PER_KEEPALIVE);
-    const firstPage = page && this.#exchange(() => this.#receivePage(owned));
+    const firstPage = page && this.#exchange(() => this.#receivePage());
     firstPage?.catch(() => {});
-    return { snapshot: this, summaries, owned, status, flushed, page: firstPage };
+    return { snapshot: this, summaries, owned, status, outlines, flushed, page: firstPage };
   }
 
   /** Returns a stream's chunks with their digests. Calls in one tick share a request. */
@@ -176,7 +186,7 @@ export class Snapshot implements RemoteReader {
   page(windows: readonly StreamWindow[], page: PageRequest): Promise<Page> {
     return this.#exchange(() => {
       this.#send({ page }, windows);
-      return this.#receivePage(new Map());
+      return this.#receivePage();
     });
   }
 
@@ -209,11 +219,14 @@ export class Snapshot implements RemoteReader {
     return this.#openBatch.add(window);
   }
 
-  #describeAll(positions: readonly number[]): Promise<StreamDescription[]> {
+  describeAll(
+    positions: readonly number[],
+    { omitsDigests = false } = {},
+  ): Promise<StreamDescription[]> {
     return this.#exchange(async () => {
       const streams = new Map<number, StreamDescription>();
       const distinct = Array.from(new Set(positions), (stream) => ({ stream, ...WHOLE_RANGE }));
-      this.#send({ describe: true }, distinct);
+      this.#send({ describe: true, omitsDigests }, distinct);
       await this.#receive(this.#maxMissed, (response) => this.#addStreams(response, streams));
       if (positions.some((position) => !streams.has(position)))
         throw new Corrupt("the ingester has not described every stream");
@@ -231,14 +244,14 @@ export class Snapshot implements RemoteReader {
     this.#deps.memory?.reserve(bytes);
   }
 
-  async #receivePage(described: Map<number, StreamDescription>): Promise<Page> {
+  async #receivePage(): Promise<Page> {
     const blocks = new Map<number, Block[]>();
     let end: SnapshotResponse["pageEnd"];
     await this.#receive(this.#maxMissed, (response) => {
       this.#deps.memory?.reserve(response.rows.length);
       for (const { position, block } of decodeRows(response.rows))
         getOrInsert(blocks, position, () => []).push(block);
-      this.#addStreams(response, described);
+      this.#addStreams(response, this.#owned);
       end ??= response.pageEnd;
     });
     return { blocks, end: end?.time, isShare: end?.isShare ?? false };

@@ -4,7 +4,7 @@
  */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { afterEach, beforeEach, test } from "node:test";
 import { Ingester } from "../../ingest/ingester/ingester.ts";
 import { ReplayedSource } from "../../ingest/ingester/replayed-source.ts";
 import { IngesterSource } from "../../ingest/ingester/source.ts";
@@ -12,6 +12,7 @@ import { portableSearch as search } from "../../lib/bytes/search.ts";
 import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
 import { createLabels, labelValue } from "../../lib/labels/labels.ts";
 import type { StreamId } from "../../model/block.ts";
+import { configureFastPaths } from "../../model/fast-paths.ts";
 import type { Labels } from "../../model/labels.ts";
 import { SINGLE_TENANT as tenant } from "../../model/tenant.ts";
 import { nsToMs } from "../../model/time.ts";
@@ -74,7 +75,14 @@ const ALL_HINTS: Required<ReadHints> = {
   allowsRuns: true,
   byStream: true,
   page: { direction: "forward", limit: 10 },
+  onUnlisted: () => {},
 };
+const FULL_LIST_HINTS = Object.keys(ALL_HINTS).filter(
+  (name) => name !== "onUnlisted",
+) as (keyof ReadHints)[];
+
+beforeEach(() => configureFastPaths("unlistedStreams.minStreams=1"));
+afterEach(() => configureFastPaths(""));
 
 const clock = new SimClock(EPOCH + 120n * SECOND, 0);
 const stored = await createReplicaCluster([{ entries: ENTRIES, flushes: [ENTRIES.length] }]);
@@ -133,6 +141,7 @@ const WRAPPERS: Record<string, Wrapper> = {
   "a label policy": {
     wrap: (source) => withPolicy(source, ["1", "4"]),
     shows: (entry) => ["1", "4"].includes(getPod(entry)),
+    hints: FULL_LIST_HINTS,
   },
   "a shard": {
     wrap: (source) => inShards(source, ["0_of_2"]),
@@ -141,10 +150,12 @@ const WRAPPERS: Record<string, Wrapper> = {
   "a delete of a stream": {
     wrap: (source) => withDelete(source, '{pod="2"}'),
     shows: (entry) => getPod(entry) !== "2",
+    hints: FULL_LIST_HINTS,
   },
   "a delete of lines": {
     wrap: (source) => withDelete(source, '{app="x"} |= "error"'),
     shows: ({ line }) => !line.includes("error"),
+    hints: FULL_LIST_HINTS,
   },
   "the tenant label": {
     wrap: (source) => new TenantSource(source, tenant),
@@ -203,7 +214,18 @@ test("the sources offer the shortcuts that a wrapper could overlook", async () =
     { ...SELECT, signal: scan.signal },
     { allowsPushdown, directRuns },
   );
+  let unlistedStreams = 0;
+  await remote.ingesters.source.streams(
+    { ...SELECT, signal: scan.signal },
+    {
+      allowsPushdown,
+      onUnlisted: (unlisted) => {
+        for (const { count } of unlisted) unlistedStreams += count;
+      },
+    },
+  );
   scan.abort();
+  assert.equal(unlistedStreams, 6);
   const spans = found.flatMap(({ spans }) => spans);
   assert.ok(spans.some((span) => span.kind === "memory" && span.directListing));
   assert.ok(spans.some((span) => span.kind === "remote" && span.pushdown));

@@ -8,6 +8,7 @@ import type { StreamId } from "../../model/block.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import { addWarning } from "../../model/stats.ts";
 import type { Tenant } from "../../model/tenant.ts";
+import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type {
   BlockHandle,
   LogSource,
@@ -18,7 +19,12 @@ import type {
   StreamSpans,
   StreamVolume,
 } from "../../ports/log-source.ts";
-import { deriveMemorySpan, deriveStoredSpan, splitRun } from "../../ports/log-source.ts";
+import {
+  deriveMemorySpan,
+  deriveStoredSpan,
+  requireFullList,
+  splitRun,
+} from "../../ports/log-source.ts";
 import type { DeleteFilter, StreamDeletes } from "./filter.ts";
 
 /** Provides each tenant's filter, or undefined if it has no active requests. */
@@ -48,8 +54,9 @@ export class FilteredSource implements LogSource {
         );
       }
     }
-    const found = await this.#source.streams(select, hints);
-    if (filter === undefined) return found;
+    if (!filter?.overlaps(nsToMs(select.from), nsToMsCeil(select.through)))
+      return await this.#source.streams(select, hints);
+    const found = await this.#source.streams(select, requireFullList(hints));
     const lastTime = select.through - 1n;
     return found.flatMap(({ stream, spans }) => {
       const deletes = filter.forStream(stream.labels, select.from, lastTime);

@@ -396,6 +396,26 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     return queryOnce({ url: cluster.url("querier") });
   },
 
+  /** Ingesters that describe few streams. A pending delete would make them describe all. */
+  async unlisted(testbed) {
+    const cluster = await testbed.cluster(
+      CLUSTER_ROLES,
+      REPLICATED,
+      "unlistedStreams.minStreams=1",
+    );
+    const writer = cluster.url("write-0");
+    const streams = applyDeletions(testbed.data);
+    const flushed = streams.filter((_, index) => index % 3 === 0);
+    await eventually(() => push(writer, timeSlice(flushed, 0, 0.5)));
+    await flush(writer);
+    await push(writer, timeSlice(flushed, 0.45, 1));
+    await push(
+      writer,
+      streams.filter((stream) => !flushed.includes(stream)),
+    );
+    return queryOnce({ url: cluster.url("querier") });
+  },
+
   /**
    * Three members with all roles, which spread the stored lines among them. One has missed some of
    * the lines in memory, and is not the one that is asked.

@@ -126,8 +126,10 @@ export interface RunOptions {
 }
 
 export async function runStorage(seed: number, { setup, print }: RunOptions = {}): Promise<Report> {
-  // The simulated days are too small for several segments, and for other queriers to get a share.
-  configureFastPaths("idSummary.minSegments=1,spread.minBytes=0");
+  // The simulated days are too small for several segments, for other queriers to get a share, and for
+  // streams to stay unlisted.
+  const unlisted = seed % 2 === 0 ? ",unlistedStreams.minStreams=1" : "";
+  configureFastPaths(`idSummary.minSegments=1,spread.minBytes=0${unlisted}`);
   takeFastPathUses();
   try {
     return await new StorageRun(new SimEnvironment(seed, print), setup).run();

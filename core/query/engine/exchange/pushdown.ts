@@ -10,7 +10,13 @@
 import { ReaderLost } from "../../../model/errors.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { getOrInsert } from "../../../model/maps.ts";
-import type { RemoteReader, RemoteSpan, Span, StreamWindow } from "../../../ports/log-source.ts";
+import type {
+  RemoteReader,
+  RemoteSpan,
+  Span,
+  StreamWindow,
+  UnlistedStreams,
+} from "../../../ports/log-source.ts";
 import type { PartialResult } from "../operators/partial-aggregate.ts";
 import { isConsistent } from "../operators/range/packed-series.ts";
 import { decodeMessage, encodeMessage } from "../plan/message.ts";
@@ -66,13 +72,19 @@ export class Pushdown {
   }
 
   /** Starts the partial aggregation of the claimed windows on all readers concurrently. */
-  start({ scan, leaves, steps }: MetricFragment): Promise<PartialResult>[] {
-    return Array.from(this.#windows, async ([reader, windows]) => {
-      FAST_PATHS.pushdown.uses++;
-      const fragment = encodeMessage({ scan, leaves, steps });
-      return decodeResult(await reader.collect(fragment, windows), leaves.length);
-    });
+  start(plan: MetricFragment): Promise<PartialResult>[] {
+    return Array.from(this.#windows, ([reader, windows]) =>
+      pushDown(plan, { collect: (work) => reader.collect(work, windows) }),
+    );
   }
+}
+
+export async function pushDown(
+  { scan, leaves, steps }: MetricFragment,
+  lines: Pick<UnlistedStreams, "collect">,
+): Promise<PartialResult> {
+  FAST_PATHS.pushdown.uses++;
+  return decodeResult(await lines.collect(encodeMessage({ scan, leaves, steps })), leaves.length);
 }
 
 /**

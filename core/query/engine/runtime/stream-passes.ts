@@ -63,7 +63,8 @@ export async function* readInPasses<T>(
   const maxStreams = chooseMaxStreams(context);
   const { minStreams } = FAST_PATHS.streamPasses.thresholds;
   const fewStreams = maxStreams && Math.max(minStreams, Math.ceil(maxStreams / PERMITS_PER_PASS));
-  const pending = [{ pass: { index: 0, count: 1, maxStreams: fewStreams }, permits: 0 }];
+  const first: StreamPass = { index: 0, count: 1, maxStreams: fewStreams, isTentative: true };
+  const pending = [{ pass: first, permits: 0 }];
   for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
     const { pass, permits } = next;
     const release = permits > 0 && (await context.listPermits?.acquire(permits, context.signal));

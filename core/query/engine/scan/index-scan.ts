@@ -441,11 +441,19 @@ class SearchUnitBuilder {
   #findVariant(stream: StreamId): PredicateVariant {
     // The key lists the stream's label names that the query filters on.
     let key = "";
-    for (const label of stream.labels) if (this.#filteredNames.has(label[0])) key += `${label[0]},`;
-    return this.#variants.get(key) ?? this.#addVariant(key, stream);
+    const labels = this.#mayHaveFilteredName(stream) ? stream.labels : [];
+    for (const label of labels) if (this.#filteredNames.has(label[0])) key += `${label[0]},`;
+    return this.#variants.get(key) ?? this.#addVariant(key, labels);
   }
 
-  #addVariant(key: string, { labels }: StreamId): PredicateVariant {
+  /** Searching the text of deferred labels is much faster than parsing them. */
+  #mayHaveFilteredName({ deferredText }: StreamId): boolean {
+    if (deferredText === undefined) return true;
+    for (const name of this.#filteredNames) if (deferredText.includes(name)) return true;
+    return false;
+  }
+
+  #addVariant(key: string, labels: StreamId["labels"]): PredicateVariant {
     const isStreamLabel = (name: string) => labels.some((label) => label[0] === name);
     const labelPredicates = this.#consumers.map((consumer) =>
       toIndexCondition(combineForStream(consumer.labelPredicates, isStreamLabel)),

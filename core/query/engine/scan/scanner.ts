@@ -9,7 +9,7 @@ import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { deriveSignal } from "../../../lib/concurrency/scheduler.ts";
 import { filterPass } from "../../../lib/labels/stream-pass.ts";
 import type { StreamBlock } from "../../../model/block.ts";
-import { BadRequest } from "../../../model/errors.ts";
+import { BadRequest, ReaderLost } from "../../../model/errors.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import type { Tenant } from "../../../model/tenant.ts";
@@ -19,8 +19,10 @@ import type {
   Select,
   StreamPass,
   StreamSpans,
+  UnlistedStreams,
 } from "../../../ports/log-source.ts";
 import { FilterTaskBatcher } from "../exchange/filter-tasks.ts";
+import { pushDown } from "../exchange/pushdown.ts";
 import { inlineExchange } from "../exchange/run-task.ts";
 import { TASK_BYTES, type TaskWorkers } from "../exchange/tasks.ts";
 import { mergeResult, type PartialResult } from "../operators/partial-aggregate.ts";
@@ -83,9 +85,14 @@ export class SourceScanner implements Scanner {
     const order = { byStream, page: { direction, limit } };
     const { fetch = FETCH_BOUNDS, workers, taskBytes = TASK_BYTES } = this.#options;
     const { context, cancel } = createCancellableContext(parentContext);
+    const findSpans = async (hints: ReadHints) => {
+      const allowsUnlisted = context.allowsPushdown === true && endsWithPage(request);
+      const { found, unlisted } = await this.#findSpans(select, hints, context, allowsUnlisted);
+      return listSpans([...found, unlisted.map(createBarrier)]);
+    };
     try {
       if (!consumer?.hasFilter) {
-        const spans = listSpans(await this.#findSpans(select, order, context));
+        const spans = await findSpans(order);
         const windows = selectSpans ? undefined : planTimeWindows(spans, request);
         if (windows !== undefined) {
           const index = new IndexScan([consumer!], [], context);
@@ -119,7 +126,7 @@ export class SourceScanner implements Scanner {
         allowsRuns,
         encodedPipeline: () => encodeMessage(log),
       };
-      const spans = listSpans(await this.#findSpans(select, { ...order, ...hints }, context));
+      const spans = await findSpans({ ...order, ...hints });
       const windows = planTimeWindows(spans, request);
       const read = (inputs: SourceSpan[], window: ScanRequest) => {
         const { from, through } = window;
@@ -190,8 +197,18 @@ export class SourceScanner implements Scanner {
     };
     try {
       const options = { ...this.#options, workers, maxMemoryBytes, cache };
-      const spans = await this.#findSpans(select, hints, context);
-      await aggregateSources(spans, plan, leaves, context, options);
+      const { found, unlisted } = await this.#findSpans(
+        select,
+        hints,
+        context,
+        hints.allowsPushdown,
+      );
+      const remoteResults = Promise.all(unlisted.map((streams) => pushDown(plan, streams)));
+      remoteResults.catch(() => {});
+      // This caches the state of the leaves, which must not include the unlisted streams yet.
+      await aggregateSources(found, plan, leaves, context, options);
+      for (const result of await remoteResults) await mergeResult(result, leaves, context);
+      for (const { count } of unlisted) context.stats.streams += count;
     } finally {
       cancel();
       select.lease.end();
@@ -204,33 +221,73 @@ export class SourceScanner implements Scanner {
 
   async #findSpans(
     select: Omit<Select, "tenant">,
-    hints: ReadHints,
+    scanHints: ReadHints,
     { stats, signal, memory, maxBytes }: ScanContext & { readonly signal: AbortSignal },
-  ): Promise<StreamSpans[][]> {
+    allowsUnlisted = false,
+  ): Promise<ListedStreams> {
     // The list lives until the scan ends, which aborts its signal.
     const listMemory = memory.child();
     signal.addEventListener("abort", () => listMemory.close(), { once: true });
     const tenantSelect = { ...select, tenant: this.#tenant, stats, signal, memory: listMemory };
     const found = [];
+    const reports: Parameters<NonNullable<ReadHints["onUnlisted"]>>[] = [];
+    // A source cannot tell whether its unlisted streams overlap the spans of another.
+    const hints: ReadHints =
+      allowsUnlisted && this.#sources.length === 1 && FAST_PATHS.unlistedStreams.isEnabled
+        ? { ...scanHints, onUnlisted: (...report) => void reports.push(report) }
+        : scanHints;
     for (const source of this.#sources) {
       const listed = await source.streams(tenantSelect, hints);
+      if (reports.some(([, list]) => list !== listed))
+        throw new ReaderLost("a wrapper of the source has not seen all streams");
       found.push(filterPass(listed, select.pass, ({ stream }) => stream));
     }
-    if (maxBytes !== undefined) checkListedBytes(found.flat(), maxBytes, select.pass?.count);
-    return found;
+    const unlisted = reports.flatMap(([streams]) => streams);
+    FAST_PATHS.unlistedStreams.uses += reports.length;
+    if (maxBytes !== undefined) checkListedBytes({ found, unlisted }, maxBytes, select.pass?.count);
+    return { found, unlisted };
   }
+}
+
+interface ListedStreams {
+  /** One list for each source. */
+  readonly found: StreamSpans[][];
+  readonly unlisted: readonly UnlistedStreams[];
+}
+
+/** Whether the scan stops after `limit` rows that pass the stages which an ingester can run. */
+function endsWithPage({ consumer, cutoff, limit = Infinity, byStream, selectSpans }: ScanRequest) {
+  if (!consumer || !cutoff || byStream || selectSpans || !Number.isFinite(limit)) return false;
+  return getDistributableStages(consumer.log) === consumer.log;
+}
+
+/** Returns a span that restarts the query, should the scan reach unlisted lines after all. */
+function createBarrier({ minTime, maxTime }: UnlistedStreams): StreamSpans {
+  const open = () => Promise.reject(new ReaderLost("the query needs more lines than were listed"));
+  const span = { kind: "remote", minTime, maxTime, bytes: 1, isBeyondPage: true, open } as const;
+  return { stream: { labels: [], fingerprint: 0n }, spans: [span] };
 }
 
 /**
  * The limit grows with the streams, because each split and estimate of a refused query lists them
  * again. The lines beyond an ingester's page do not count, because the page usually suffices.
  */
-function checkListedBytes(found: readonly StreamSpans[], queryBytes: number, passes = 1): void {
-  const { streams } = FAST_PATHS.smallQueries.thresholds;
-  const maxBytes = Math.floor(queryBytes * Math.max(1 / passes, found.length / streams));
+function checkListedBytes(
+  { found, unlisted }: ListedStreams,
+  queryBytes: number,
+  passes = 1,
+): void {
+  const listed = found.flat();
+  let streams = listed.length;
   let bytes = 0;
-  for (const { spans } of found)
+  for (const { spans } of listed)
     for (const span of spans) if (!isBeyondPage(span)) bytes += estimateLineBytes(span);
+  for (const { count, lineBytes } of unlisted) {
+    streams += count;
+    bytes += lineBytes;
+  }
+  const share = Math.max(1 / passes, streams / FAST_PATHS.smallQueries.thresholds.streams);
+  const maxBytes = Math.floor(queryBytes * share);
   if (bytes > maxBytes)
     throw new BadRequest(`the query lists more than ${maxBytes} bytes`, { status: 412 });
 }

@@ -9,29 +9,32 @@ import type { MessageInit } from "../../../cluster/rpc/message.ts";
 import {
   decodeWindows,
   encodeFlushed,
+  encodeOutlines,
   encodeStreams,
-  encodeSummaries,
   FLUSHED_BYTES,
   KEEPALIVE_INTERVAL_MS,
   MESSAGE_BYTES,
+  OUTLINE_BYTES,
   type SNAPSHOT_RESPONSE,
+  SNAPSHOTS_BUSY,
   type SnapshotRequest,
   type StreamDescription,
-  SUMMARY_BYTES,
+  type StreamOutline,
   WINDOW_BYTES,
 } from "../../../cluster/rpc/snapshot.ts";
 import type { Ingester } from "../../../ingest/ingester/ingester.ts";
-import type { StreamCopy } from "../../../ingest/ingester/stream-copies.ts";
-import { listCopies, takeSnapshot } from "../../../ingest/ingester/stream-copies.ts";
+import { listCopies, type StreamCopies } from "../../../ingest/ingester/stream-copies.ts";
 import { BufferLease } from "../../../lib/bytes/buffer-pool.ts";
 import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { waitAtMost } from "../../../lib/concurrency/timeout.ts";
 import { hashLabels } from "../../../lib/labels/stream-interner.ts";
+import { checkPassSize } from "../../../lib/labels/stream-pass.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
 import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
-import { BadRequest, TooManyStreams } from "../../../model/errors.ts";
+import { SUMMARY_BYTES } from "../../../model/digests.ts";
+import { BadRequest, MemoryExhausted, TooManyStreams, Unavailable } from "../../../model/errors.ts";
 import { nsToMsCeil } from "../../../model/time.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Select, StreamSpans, StreamWindow } from "../../../ports/log-source.ts";
@@ -46,7 +49,11 @@ import { widenToWholeMs } from "../../../query/engine/scan/scan-order.ts";
 import { encodeDigests } from "../../../storage/segment/digests.ts";
 import { compileShards } from "../../../storage/store/index/shard.ts";
 import type { IngesterQueryDeps } from "./scope.ts";
-import type { SnapshotAdmission } from "./snapshot-admission.ts";
+import {
+  type AdmittedSnapshot,
+  NOT_COUNTED,
+  type SnapshotAdmission,
+} from "./snapshot-admission.ts";
 import { SnapshotLines } from "./snapshot-lines.ts";
 
 export type Response = MessageInit<typeof SNAPSHOT_RESPONSE>;
@@ -86,9 +93,14 @@ export async function* serveSnapshot(
   deps.getStatus?.();
   const lease = new BufferLease();
   const memory = deps.memory?.createReservation() ?? unlimitedMemory();
-  let leave = () => {};
+  let admitted = NOT_COUNTED;
+  let isUnlisted = false;
+  const { pass, minUnlisted } = opening;
   const admit = (streams: number) => {
-    leave = deps.admission.admit(streams);
+    isUnlisted = minUnlisted > 0 && streams >= minUnlisted;
+    if (isUnlisted) deps.admission.checkUnlisted(streams, pass);
+    else checkPassSize(streams, pass);
+    admitted = deps.admission.admit(streams);
   };
   try {
     const parsed = parseLogQuery(opening.selector);
@@ -100,22 +112,27 @@ export async function* serveSnapshot(
       from: low,
       through: high + 1n,
       ...(opening.shards.length > 0 && { wants: compileShards(opening.shards) }),
-      pass: opening.pass,
+      pass: pass && { ...pass, maxStreams: 0 },
       signal,
       lease,
       memory,
     };
-    const copies = await listCopies(deps.ingester, select, new Pacer(deps.clock, signal), admit);
+    const pacer = new Pacer(deps.clock, signal);
+    const copies = await listCopies(deps.ingester, select, pacer, admit).catch((error) => {
+      const isBusy = error instanceof MemoryExhausted && deps.admission.hasSeveralOpen;
+      throw isBusy ? new Unavailable(SNAPSHOTS_BUSY) : error;
+    });
     const log = opening.log.length > 0 ? decodeMessage<LogExpr>(opening.log) : parsed;
-    const snapshot = new Snapshot(copies, { select, opening, log }, deps);
+    const snapshot = new Snapshot(copies, { select, opening, log, isUnlisted }, deps);
     const { page } = first!;
     yield* snapshot.list({ describes: page === undefined });
-    if (page !== undefined) yield* withKeepalives(snapshot.sendFirstPage(page), deps.clock);
+    if (page !== undefined)
+      yield* withKeepalives(snapshot.sendFirstPage(page), deps.clock, admitted);
     const windows: StreamWindow[] = [];
     for await (const request of requests) {
-      addWindows(windows, request.windows, copies.length);
+      addWindows(windows, request.windows, copies.streams.length);
       if (request.isLast)
-        yield* withKeepalives(snapshot.respond(request, windows.splice(0)), deps.clock);
+        yield* withKeepalives(snapshot.respond(request, windows.splice(0)), deps.clock, admitted);
     }
   } catch (error) {
     if (!(error instanceof TooManyStreams)) throw error;
@@ -123,7 +140,7 @@ export async function* serveSnapshot(
   } finally {
     lease.end();
     memory.close();
-    leave();
+    admitted.end();
   }
 }
 
@@ -132,64 +149,87 @@ interface Scan {
   readonly opening: NonNullable<SnapshotRequest["opening"]>;
   /** Selects the rows to send. */
   readonly log: LogExpr;
+  /** Whether only the streams that the querier must look at are described unasked. */
+  readonly isUnlisted: boolean;
 }
 
 class Snapshot {
-  readonly #copies: readonly StreamCopy[];
+  readonly #copies: StreamCopies;
   readonly #scan: Scan;
   readonly #deps: SnapshotDeps;
+  /** The positions of the streams that this ingester owns. */
+  readonly #owned: number[] = [];
   /** By position, for the streams that have been read. */
   readonly #streams: StreamSpans[] = [];
   #lines: SnapshotLines | undefined;
+  #aggregations = 0;
 
-  constructor(copies: readonly StreamCopy[], scan: Scan, deps: SnapshotDeps) {
+  constructor(copies: StreamCopies, scan: Scan, deps: SnapshotDeps) {
     this.#copies = copies;
     this.#scan = scan;
     this.#deps = deps;
-  }
-
-  /** The status is taken after the lines, as the rule for complete reads requires. */
-  *list({ describes }: { describes: boolean }): Generator<Response> {
-    const { getStatus, uploaded } = this.#deps;
-    const copies = this.#copies;
-    const summariesPerMessage = Math.floor(MESSAGE_BYTES / SUMMARY_BYTES);
-    let first = 0;
-    for (; first + summariesPerMessage < copies.length; first += summariesPerMessage)
-      yield { summaries: encodeSummaries(copies.slice(first, first + summariesPerMessage)) };
-    const status = getStatus?.();
-    const chunks = uploaded?.list(this.#scan.select) ?? [];
-    const chunksPerMessage = Math.floor(MESSAGE_BYTES / FLUSHED_BYTES);
-    while (chunks.length > chunksPerMessage)
-      yield { flushed: encodeFlushed(chunks.splice(-chunksPerMessage)) };
-    const flushed = encodeFlushed(chunks);
-    const last = { summaries: encodeSummaries(copies.slice(first)), status, flushed };
-    yield* this.#describe(describes ? this.#listOwnedWindows() : [], { withDigests: false, last });
+    for (let position = 0; position < copies.streams.length; position++)
+      if (copies.summaries.rank(position) === 0) this.#owned.push(position);
   }
 
   /**
-   * If the page is complete, the querier needs to know only its streams, and those whose stored
-   * chunks it can skip.
+   * The status is taken after the lines, as the rule for complete reads requires. Throws
+   * TooManyStreams before its first message.
+   */
+  *list({ describes }: { describes: boolean }): Generator<Response> {
+    const { getStatus, uploaded, ingester } = this.#deps;
+    const { select, opening, isUnlisted } = this.#scan;
+    const owned = this.#owned;
+    const listed = isUnlisted ? owned.filter((position) => this.#hasStoredChunk(position)) : owned;
+    // The owners of the other copies probably describe as large a part.
+    const listedFraction = listed.length / Math.max(1, owned.length);
+    checkPassSize(Math.floor(listedFraction * this.#copies.streams.length), opening.pass);
+    const { bytes } = this.#copies.summaries;
+    const step = MESSAGE_BYTES - (MESSAGE_BYTES % SUMMARY_BYTES);
+    let first = 0;
+    for (; first + step < bytes.length; first += step)
+      yield { summaries: bytes.subarray(first, first + step) };
+    if (describes && isUnlisted) yield* this.#outline();
+    const status = getStatus?.();
+    const chunks = uploaded?.list(select) ?? [];
+    const chunksPerMessage = Math.floor(MESSAGE_BYTES / FLUSHED_BYTES);
+    while (chunks.length > chunksPerMessage)
+      yield { flushed: encodeFlushed(chunks.splice(-chunksPerMessage)) };
+    let heldStreams = 0;
+    for (const { streamCount } of ingester.instances()) heldStreams += streamCount;
+    const flushed = encodeFlushed(chunks);
+    const last = { summaries: bytes.subarray(first), status, heldStreams, flushed };
+    yield* this.#describe(describes ? listed : [], { withDigests: false, last });
+  }
+
+  /**
+   * If the page is complete, or the rest is probably not needed, the querier has to know only the
+   * page's streams, and those whose stored chunks it can skip.
    */
   async *sendFirstPage({ limit, maxBytes }: PageRequest): AsyncGenerator<Response> {
     const windows = this.#listOwnedWindows();
     const share = Math.min(limit, Math.ceil(SHARE_MARGIN * limit * this.#estimateOwnedFraction()));
     const { end, positions } = yield* this.#sendPage(windows, { limit: share, maxBytes });
-    const needed = windows.filter(
-      ({ stream }) =>
-        end !== undefined ||
-        positions.has(stream) ||
-        this.#copies[stream]!.chunks!.some(({ span }) => span.storedAs !== undefined),
+    const describesAll = end !== undefined && !this.#scan.isUnlisted;
+    const needed = this.#owned.filter(
+      (position) => describesAll || positions.has(position) || this.#hasStoredChunk(position),
     );
     const pageEnd = end && { time: end.time, isShare: share < limit && !end.isFull };
     yield* this.#describe(needed, { withDigests: false, last: { pageEnd } });
   }
 
+  #hasStoredChunk(position: number): boolean {
+    return this.#copies.getChunks(position).some(({ span }) => span.storedAs !== undefined);
+  }
+
   #estimateOwnedFraction(): number {
+    const { summaries } = this.#copies;
     let ownedRows = 1;
     let allRows = 1;
-    for (const { rank, rows } of this.#copies) {
-      allRows += Math.abs(rows);
-      if (rank === 0) ownedRows += Math.abs(rows);
+    for (let position = 0; position < summaries.length; position++) {
+      const rows = Math.abs(summaries.rows(position));
+      allRows += rows;
+      if (summaries.rank(position) === 0) ownedRows += rows;
     }
     return ownedRows / allRows;
   }
@@ -197,19 +237,40 @@ class Snapshot {
   #listOwnedWindows(): StreamWindow[] {
     const { from: minTime, through } = this.#scan.select;
     const maxTime = through - 1n;
-    const windows: StreamWindow[] = [];
-    this.#copies.forEach(({ rank }, stream) => {
-      if (rank === 0) windows.push({ stream, minTime, maxTime });
-    });
-    return windows;
+    return this.#owned.map((stream) => ({ stream, minTime, maxTime }));
+  }
+
+  /** Outlines the owned streams that are not described. */
+  *#outline(): Generator<Response> {
+    const outlines: StreamOutline[] = [];
+    for (const position of this.#owned) {
+      const chunks = this.#copies.getChunks(position);
+      if (chunks.length === 0 || this.#hasStoredChunk(position)) continue;
+      const { hash32 } = this.#copies.streams[position]!;
+      const outline = { position, hash32, minMs: Infinity, maxMs: -Infinity, lineBytes: 0 };
+      for (const { span } of chunks) {
+        outline.minMs = Math.min(outline.minMs, nsToMsCeil(span.minTime));
+        outline.maxMs = Math.max(outline.maxMs, nsToMsCeil(span.maxTime));
+        outline.lineBytes += span.lineBytes;
+      }
+      if (OUTLINE_BYTES * outlines.push(outline) >= MESSAGE_BYTES)
+        yield { outlines: encodeOutlines(outlines.splice(0)) };
+    }
+    yield { outlines: encodeOutlines(outlines) };
   }
 
   async *respond(request: SnapshotRequest, windows: StreamWindow[]): AsyncGenerator<Response> {
-    if (request.describe) return yield* this.#describe(windows, { withDigests: true, last: {} });
-    const { work, page, maxBytes } = request;
+    const { work, page, maxBytes, describe, omitsDigests } = request;
+    if (describe) {
+      const positions = windows.map(({ stream }) => stream);
+      return yield* this.#describe(positions, { withDigests: !omitsDigests, last: {} });
+    }
     if (page !== undefined) {
-      const { end } = yield* this.#sendPage(page.start ? this.#listOwnedWindows() : windows, page);
-      return yield { pageEnd: end && { time: end.time }, isLast: true };
+      const paged = page.start ? this.#listOwnedWindows() : windows;
+      const { end, positions } = yield* this.#sendPage(paged, page);
+      const needed = page.start && this.#scan.isUnlisted ? positions : [];
+      const last = { pageEnd: end && { time: end.time } };
+      return yield* this.#describe(needed, { withDigests: false, last });
     }
     for (const window of windows) this.#prepareRead(window);
     yield* work.length > 0
@@ -237,28 +298,27 @@ class Snapshot {
   }
 
   *#describe(
-    windows: readonly StreamWindow[],
+    positions: Iterable<number>,
     { withDigests, last }: { withDigests: boolean; last: Response },
   ): Generator<Response> {
     const streams: StreamDescription[] = [];
     let bytes = 0;
-    for (const { stream: position } of windows) {
+    for (const position of positions) {
       if (bytes >= MESSAGE_BYTES) {
         yield { streams: encodeStreams(streams.splice(0)) };
         bytes = 0;
       }
-      const copy = this.#copies[position]!;
-      const snapshot = takeSnapshot(this.#deps.ingester, copy, this.#scan.select);
-      const chunks = snapshot.map(({ span, version, digests }) => ({
+      const stream = this.#copies.streams[position]!;
+      const chunks = this.#copies.getChunks(position).map(({ span, a, b, digests }) => ({
         minMs: nsToMsCeil(span.minTime),
         maxMs: nsToMsCeil(span.maxTime),
         lineBytes: span.lineBytes,
         storedAs: span.storedAs,
-        version,
+        version: { a, b },
         digests: withDigests ? (digests ? encodeDigests(digests) : NO_DIGESTS) : undefined,
       }));
-      const labels = copy.stream.labelText;
-      streams.push({ position, labels, hash: hashLabels(copy.stream), chunks });
+      const labels = stream.labelText;
+      streams.push({ position, labels, hash: hashLabels(stream), chunks });
       bytes += labels.length;
       for (const { digests } of chunks) bytes += CHUNK_OVERHEAD_BYTES + (digests?.length ?? 0);
     }
@@ -271,13 +331,12 @@ class Snapshot {
 
   /** A replica that is asked for most of a stream is standing in for its owner, and should index it. */
   #prepareRead({ stream: position, minTime, maxTime }: StreamWindow): void {
-    const { ingester, clock } = this.#deps;
+    const { clock } = this.#deps;
     const { select } = this.#scan;
-    const copy = this.#copies[position]!;
-    const { stream } = copy;
-    const spans = takeSnapshot(ingester, copy, select).map(({ span }) => span);
+    const stream = this.#copies.streams[position]!;
+    const spans = this.#copies.getChunks(position).map(({ span }) => span);
     this.#streams[position] ??= { stream, spans };
-    if (copy.rank === 0 || spans.length === 0) return;
+    if (this.#copies.summaries.rank(position) === 0 || spans.length === 0) return;
     const start = maxBigInt(select.from, spans[0]!.minTime);
     const end = minBigInt(select.through, spans.at(-1)!.maxTime);
     if (2n * (maxTime - minTime) >= end - start) stream.answeredMs = clock.ticksMs();
@@ -287,7 +346,9 @@ class Snapshot {
     const { select, opening } = this.#scan;
     const { limits, partialResults: region } = this.#deps;
     const { shards, pass } = opening;
-    const scope = JSON.stringify(["pushdown", select.tenant, shards, pass?.index, pass?.count]);
+    // Unlisted streams are aggregated apart from the others, and each part has its own cache entry.
+    const part = [pass?.index, pass?.count, this.#aggregations++];
+    const scope = JSON.stringify(["pushdown", select.tenant, shards, part]);
     const result = await aggregateWindows(work, windows, {
       ...this.#deps,
       streams: this.#streams,
@@ -314,9 +375,14 @@ function addWindows(windows: StreamWindow[], encoded: Uint8Array, streamCount: n
 }
 
 /** Inserts empty responses while the next one is not ready. */
-async function* withKeepalives(responses: AsyncGenerator<Response>, clock: Clock) {
+async function* withKeepalives(
+  responses: AsyncGenerator<Response>,
+  clock: Clock,
+  snapshot: AdmittedSnapshot,
+) {
   let next = responses.next();
   while (true) {
+    snapshot.noteWork();
     const ready = await waitAtMost({ clock, ms: KEEPALIVE_INTERVAL_MS }, next);
     if (ready?.done) return;
     yield ready?.value ?? {};

@@ -31,6 +31,7 @@ import { IngestersSource } from "../../../query/remote/ingesters-source.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { type LinkState, SimRpc } from "../../../sim/rpc.ts";
 import type { UploadedChunks } from "../../../storage/store/index/uploaded-chunks.ts";
+import { createQueryMemory } from "../../routes/testing/storage-layouts.ts";
 import { serveLogQuery } from "../ingester-server/loki-queries.ts";
 import { serveIngester } from "../ingester-server/service.ts";
 
@@ -190,7 +191,8 @@ export class TestIngesters {
       2,
     );
     const workers = wrapWorkers?.(name, defaultWorkers) ?? defaultWorkers;
-    const snapshots = { release: releaseOf?.(name) ?? RELEASE, workers };
+    const memory = options.budgetBytes ? createQueryMemory(ingester.budget, clock) : undefined;
+    const snapshots = { release: releaseOf?.(name) ?? RELEASE, workers, memory };
     this.net.listen(name, {
       // Status 1 is SERVING in the gRPC health protocol.
       ...handleUnary(HEALTH.check, async () => ({ status: 1 })),

@@ -14,6 +14,7 @@ const FEATURES = [
   "waitedForMemory",
   "storedByReplicas",
   "spreadShares",
+  "unlistedStreams",
 ] as const;
 
 export type FeatureCounts = Record<(typeof FEATURES)[number], number>;
@@ -26,6 +27,7 @@ export class FeatureUsage implements Meter {
   readonly #counts = { spilled: 0, indexedInMemory: 0, storedByReplicas: 0 };
   readonly #sharesBefore = FAST_PATHS.spread.uses;
   readonly #reusesBefore = FAST_PATHS.paneReuse.uses;
+  readonly #unlistedBefore = FAST_PATHS.unlistedStreams.uses;
   readonly #contexts: RoleContext[] = [];
 
   track(context: RoleContext): void {
@@ -49,7 +51,8 @@ export class FeatureUsage implements Meter {
     const reusedResults = FAST_PATHS.paneReuse.uses - this.#reusesBefore;
     const waitedForMemory = this.#contexts.reduce((sum, { memory }) => sum + memory.waitCount, 0);
     const spreadShares = FAST_PATHS.spread.uses - this.#sharesBefore;
-    return { ...this.#counts, reusedResults, waitedForMemory, spreadShares };
+    const unlistedStreams = FAST_PATHS.unlistedStreams.uses - this.#unlistedBefore;
+    return { ...this.#counts, reusedResults, waitedForMemory, spreadShares, unlistedStreams };
   }
 }
 

@@ -154,12 +154,14 @@ export async function createLayoutQuerier(
     search: portableSearch,
     ...taskOptions,
     ...(layout.cachesResults && { partialResults: createPartialResultRegion(new MemoryCache()) }),
-    ...(queryMemoryBytes && { memory: createQueryMemory(queryMemoryBytes, clock) }),
+    ...(queryMemoryBytes && {
+      memory: createQueryMemory(new MemoryBudget(queryMemoryBytes), clock),
+    }),
   });
 }
 
-function createQueryMemory(bytes: number, clock: SimClock): QueryMemory {
-  const pool = new MemoryBudget(bytes).holder("queries");
+export function createQueryMemory(budget: MemoryBudget, clock: SimClock): QueryMemory {
+  const pool = budget.holder("queries");
   const process = { limit: Infinity, used: () => 0, collect: () => {} };
   return new QueryMemory({ pool, process, clock, meter: NOOP_METER, waitMs: 1000 });
 }

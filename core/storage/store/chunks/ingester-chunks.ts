@@ -6,18 +6,18 @@
 
 import type { StreamId } from "../../../model/block.ts";
 import type { ChunkRef, FlushedChunk } from "../../../model/chunk-ref.ts";
-import { groupBy } from "../../../model/maps.ts";
+import { getOrInsert, groupBy } from "../../../model/maps.ts";
 import { addWarning } from "../../../model/stats.ts";
 import { msToNs } from "../../../model/time.ts";
 import type { Select, StreamSpans } from "../../../ports/log-source.ts";
-import { storedChunks } from "../../../ports/log-source.ts";
+import { splitRun } from "../../../ports/log-source.ts";
 import type { Buckets } from "../objects/buckets.ts";
 import type { ChunkIdentity } from "../segments/keys.ts";
 import { asUnreadableError } from "../unreadable.ts";
 
 interface Reported {
   /** It may have duplicates. */
-  readonly flushed: readonly FlushedChunk[];
+  readonly flushed: Iterable<FlushedChunk>;
   /** What the index and the ingesters have listed. */
   readonly stored: readonly StreamSpans[];
   readonly recent: readonly StreamSpans[];
@@ -29,29 +29,62 @@ export async function listUnindexedChunks(
   select: Select,
   { flushed, stored, recent }: Reported,
 ): Promise<StreamSpans[]> {
-  if (flushed.length === 0) return [];
-  const indexed = groupBy(stored, ({ stream }) => stream.fingerprint);
-  const inMemory = new Map(recent.map(({ stream }) => [stream.fingerprint, stream]));
-  const byStream = groupBy(flushed, ({ fingerprint }) => fingerprint);
-  const additional = Array.from(byStream, async ([fingerprint, chunks]) => {
-    const existing = indexed.get(fingerprint) ?? [];
-    const unindexed = new Map(chunks.map(({ ref }) => [formatRef(ref), ref]));
-    const start = msToNs(chunks.reduce((min, { ref }) => Math.min(min, ref.fromMs), Infinity));
-    const late = existing.flatMap(({ spans }) => spans.filter(({ maxTime }) => maxTime >= start));
-    for (const { ref } of storedChunks(late)) unindexed.delete(formatRef(ref));
-    if (unindexed.size === 0) return [];
-    const refs = [...unindexed.values()];
+  const unindexed = groupBy(findUnlisted(flushed, stored), ({ fingerprint }) => fingerprint);
+  if (unindexed.size === 0) return [];
+  const known = new Map<bigint, StreamId>();
+  for (const { stream } of recent.concat(stored))
+    if (unindexed.has(stream.fingerprint)) known.set(stream.fingerprint, stream);
+  const additional = Array.from(unindexed, async ([fingerprint, chunks]) => {
+    const refs = chunks.map(({ ref }) => ref);
     const stream =
-      existing.at(-1)?.stream ??
-      inMemory.get(fingerprint) ??
+      known.get(fingerprint) ??
       (await readStreamFromChunks(buckets, select, { fingerprint, refs }));
     return stream ? [{ stream, spans: buckets.spans(select, stream, refs) }] : [];
   });
   return (await Promise.all(additional)).flat();
 }
 
-function formatRef({ fromMs, throughMs, checksum }: ChunkIdentity["ref"]): string {
-  return `${fromMs}:${throughMs}:${checksum}`;
+/**
+ * Returns each flushed chunk that is not among the stored ones, once. After a large flush, every
+ * replica reports every chunk, so they are found by their checksums and get no other key.
+ */
+function findUnlisted(flushed: Iterable<FlushedChunk>, stored: readonly StreamSpans[]) {
+  const byChecksum = new Map<number, FlushedChunk[]>();
+  let firstMs = Infinity;
+  for (const chunk of flushed) {
+    const { fingerprint, ref } = chunk;
+    const same = getOrInsert(byChecksum, ref.checksum | 0, () => []);
+    if (indexOfChunk(same, fingerprint, ref) < 0) same.push(chunk);
+    firstMs = Math.min(firstMs, ref.fromMs);
+  }
+  if (byChecksum.size === 0) return [];
+  const start = msToNs(firstMs);
+  for (const { stream, spans } of stored) {
+    for (const span of spans) {
+      if (span.maxTime < start) continue;
+      for (const part of splitRun(span)) {
+        if (part.kind !== "stored") continue;
+        const { ref } = part.chunk;
+        const same = byChecksum.get(ref.checksum | 0) ?? [];
+        const index = indexOfChunk(same, stream.fingerprint, ref);
+        if (index >= 0) same.splice(index, 1);
+      }
+    }
+  }
+  return [...byChecksum.values()].flat();
+}
+
+function indexOfChunk(
+  chunks: readonly FlushedChunk[],
+  fingerprint: bigint,
+  { fromMs, throughMs }: ChunkIdentity["ref"],
+): number {
+  return chunks.findIndex(
+    (chunk) =>
+      chunk.ref.fromMs === fromMs &&
+      chunk.ref.throughMs === throughMs &&
+      chunk.fingerprint === fingerprint,
+  );
 }
 
 /** Builds a chunk reference from the fields of a key. Keys have no sizes, so those are 0. */

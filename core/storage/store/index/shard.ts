@@ -74,7 +74,9 @@ export function inShards(source: LogSource, shards: readonly string[]): LogSourc
   return {
     streams: async (select, hints) => {
       const wants = (stream: StreamId) => isInShards(stream) && (select.wants?.(stream) ?? true);
-      return (await source.streams({ ...select, wants, shards }, hints)).filter(isWanted);
+      const found = await source.streams({ ...select, wants, shards }, hints);
+      // Ingesters apply the shards to unlisted streams, which stay valid only with the same array.
+      return found.every(isWanted) ? found : found.filter(isWanted);
     },
     series: async (select) => (await source.series(select)).filter(isInShards),
     volume: async (select) =>

@@ -5,7 +5,7 @@
 
 import { labelValue, printLabels } from "../../../lib/labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../../lib/labels/matcher.ts";
-import { filterPass } from "../../../lib/labels/stream-pass.ts";
+import { filterPass, hashLabels32 } from "../../../lib/labels/stream-pass.ts";
 import { METRIC_NAME } from "../../../model/labels.ts";
 import { groupBy } from "../../../model/maps.ts";
 import { periodAt, type Schema } from "../../../model/schema.ts";
@@ -27,12 +27,17 @@ export interface UploadedChunksDeps {
   readonly schema: Schema;
 }
 
+/** Every pass of a query looks at every entry, so its hash is kept. */
+interface UploadedChunk extends IndexEntry {
+  readonly hash32: number;
+}
+
 interface Upload {
-  readonly chunks: IndexEntry[];
+  readonly chunks: UploadedChunk[];
   /** When the upload finished by the monotonic clock, or Infinity while it is in progress. */
   doneMs: number;
   /** The same list as `chunks`, if they are those of other replicas. */
-  readonly adopted?: IndexEntry[];
+  readonly adopted?: UploadedChunk[];
 }
 
 /** Chunks of other replicas that were indexed within this time expire together. */
@@ -53,7 +58,7 @@ const RECALLED_TABLES = 8;
 export class UploadedChunks implements ChunkSink {
   readonly #sink: ChunkSink;
   readonly #deps: UploadedChunksDeps;
-  #pending: IndexEntry[] = [];
+  #pending: UploadedChunk[] = [];
   #uploads: Upload[] = [];
   /** The tenants and IDs of the chunks that `restore` has added. */
   readonly #restored = new Set<string>();
@@ -69,8 +74,7 @@ export class UploadedChunks implements ChunkSink {
 
   async put(chunk: StoredChunk): Promise<void> {
     await this.#sink.put(chunk);
-    const { tenant, fingerprint, ref, labels } = chunk;
-    this.#pending.push({ tenant, fingerprint, ref, labels });
+    this.#pending.push(toUploadedChunk(chunk));
   }
 
   async isMissing(chunk: ChunkLocation): Promise<boolean> {
@@ -94,7 +98,8 @@ export class UploadedChunks implements ChunkSink {
   }
 
   /** Adds a chunk that another replica has stored in place of this one. */
-  adopt(chunk: IndexEntry, indexedMs: number): void {
+  adopt(entry: IndexEntry, indexedMs: number): void {
+    const chunk = toUploadedChunk(entry);
     const upload = this.#uploads.findLast(
       ({ adopted, doneMs }) => adopted && Math.abs(doneMs - indexedMs) < SAME_UPLOAD_MS,
     );
@@ -141,10 +146,10 @@ export class UploadedChunks implements ChunkSink {
    * restored.
    */
   restore(series: Iterable<SeriesRefs>, doneUnixMs: number): void {
-    const chunks: IndexEntry[] = [];
+    const chunks: UploadedChunk[] = [];
     for (const chunk of indexEntries(series)) {
       const id = `${chunk.tenant} ${chunkId(chunk)}`;
-      if (!this.#restored.has(id)) chunks.push(chunk);
+      if (!this.#restored.has(id)) chunks.push(toUploadedChunk(chunk));
       this.#restored.add(id);
     }
     const { clock } = this.#deps;
@@ -194,6 +199,10 @@ export class UploadedChunks implements ChunkSink {
       }
     }
   }
+}
+
+function toUploadedChunk({ tenant, fingerprint, ref, labels }: IndexEntry): UploadedChunk {
+  return { tenant, fingerprint, ref, labels, hash32: hashLabels32({ labels, fingerprint }) };
 }
 
 function* indexEntries(series: Iterable<SeriesRefs>): Generator<IndexEntry> {
