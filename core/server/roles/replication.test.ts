@@ -64,7 +64,9 @@ test("during a long flush, a replica adopts chunks before their owner has releas
   const ingesters = pods.members.map(({ running }) => running!.server.ingester!);
   const [chunks] = ingesters.map(({ ingester }) => {
     Object.assign(ingester.deps.settings, { flushBatchStreams: 3, concurrentFlushes: 1 });
-    return [...ingester.find(SINGLE_TENANT)!.streams()].flatMap((stream) => stream.chunks);
+    const streams = [...ingester.find(SINGLE_TENANT)!.streams()];
+    const inFlushOrder = streams.sort((a, b) => a.hash32 - b.hash32);
+    return inFlushOrder.flatMap((stream) => stream.chunks);
   });
   const flushed = Promise.all(ingesters.map(({ lifecycle }) => lifecycle.flusher.flush()));
   await pods.wait(120_000);
