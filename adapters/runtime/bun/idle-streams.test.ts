@@ -13,9 +13,7 @@ import { collectGarbage } from "./gc.ts";
 
 const CALLS = 16;
 
-test("idle streams do not keep the state of their last calls", {
-  skip: !("Bun" in globalThis),
-}, async () => {
+test("idle streams do not keep the state of their last calls", async () => {
   const states: WeakRef<object>[] = [];
   const handlers: RpcHandlers = {
     "/a.B/Read": {
