@@ -10,7 +10,7 @@ import { getOrInsert, groupBy } from "../../../model/maps.ts";
 import { addWarning } from "../../../model/stats.ts";
 import { msToNs } from "../../../model/time.ts";
 import type { Select, StreamSpans } from "../../../ports/log-source.ts";
-import { splitRun } from "../../../ports/log-source.ts";
+import { storedChunks } from "../../../ports/log-source.ts";
 import type { Buckets } from "../objects/buckets.ts";
 import type { ChunkIdentity } from "../segments/keys.ts";
 import { asUnreadableError } from "../unreadable.ts";
@@ -29,7 +29,7 @@ export async function listUnindexedChunks(
   select: Select,
   { flushed, stored, recent }: Reported,
 ): Promise<StreamSpans[]> {
-  const unindexed = groupBy(findUnlisted(flushed, stored), ({ fingerprint }) => fingerprint);
+  const unindexed = groupBy(findUnindexed(flushed, stored), ({ fingerprint }) => fingerprint);
   if (unindexed.size === 0) return [];
   const known = new Map<bigint, StreamId>();
   for (const { stream } of recent.concat(stored))
@@ -48,7 +48,7 @@ export async function listUnindexedChunks(
  * Returns each flushed chunk that is not among the stored ones, once. After a large flush, every
  * replica reports every chunk, so they are found by their checksums and get no other key.
  */
-function findUnlisted(flushed: Iterable<FlushedChunk>, stored: readonly StreamSpans[]) {
+function findUnindexed(flushed: Iterable<FlushedChunk>, stored: readonly StreamSpans[]) {
   const byChecksum = new Map<number, FlushedChunk[]>();
   let firstMs = Infinity;
   for (const chunk of flushed) {
@@ -60,15 +60,10 @@ function findUnlisted(flushed: Iterable<FlushedChunk>, stored: readonly StreamSp
   if (byChecksum.size === 0) return [];
   const start = msToNs(firstMs);
   for (const { stream, spans } of stored) {
-    for (const span of spans) {
-      if (span.maxTime < start) continue;
-      for (const part of splitRun(span)) {
-        if (part.kind !== "stored") continue;
-        const { ref } = part.chunk;
-        const same = byChecksum.get(ref.checksum | 0) ?? [];
-        const index = indexOfChunk(same, stream.fingerprint, ref);
-        if (index >= 0) same.splice(index, 1);
-      }
+    for (const { ref } of storedChunks(spans.filter(({ maxTime }) => maxTime >= start))) {
+      const same = byChecksum.get(ref.checksum | 0) ?? [];
+      const index = indexOfChunk(same, stream.fingerprint, ref);
+      if (index >= 0) same.splice(index, 1);
     }
   }
   return [...byChecksum.values()].flat();
