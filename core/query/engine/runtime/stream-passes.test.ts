@@ -106,11 +106,17 @@ test("a query succeeds although the list of its streams does not fit into memory
   const { run } = await setUp({ streams: 2500, queryBytes: 4 << 20 });
   const query = 'sum(count_over_time({app="x"} [60s]))';
   const wholeRange = { start: NOW };
-  configureFastPaths("streamPasses=off");
+  configureFastPaths("unlistedStreams=off,streamPasses=off");
   await assert.rejects(run(query, wholeRange), /holds too much in memory/);
-  configureFastPaths("streamPasses.minStreams=1");
-  const result = await run(query, wholeRange);
-  assert.deepEqual(result.kind === "matrix" && [...result.series[0]!.values], [7500]);
+  for (const paths of [
+    "unlistedStreams=off,streamPasses.minStreams=1",
+    "streamPasses.minStreams=1",
+    "streamPasses=off",
+  ]) {
+    configureFastPaths(paths);
+    const result = await run(query, wholeRange);
+    assert.deepEqual(result.kind === "matrix" && [...result.series[0]!.values], [7500], paths);
+  }
 });
 
 test("inputs are digested in passes, of which only the first lists the unflushed chunks", async (t) => {
