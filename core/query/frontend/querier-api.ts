@@ -106,13 +106,21 @@ interface QuerierApiOptions {
   readonly memory?: QueryMemory;
 }
 
+const EMPTY_QUERY: QueryRequest = {
+  kind: "instant",
+  query: "vector(0)",
+  time: 0n,
+  limit: 1,
+  direction: "backward",
+};
+
 /** A querier has refused a request, because it lists more than its `maxBytes`. */
 export class NotSmall extends Error {}
 
 export class QuerierApi implements PatternSource {
   readonly #options: QuerierApiOptions;
   /** What the last querier to answer a query has reported. All policies share it. */
-  #lastQuerier = { honorsMaxBytes: false };
+  #lastQuerier: { honorsMaxBytes?: boolean } = {};
   /** The label policy that every request carries, as a header value. */
   readonly #policy: string | undefined;
 
@@ -129,7 +137,17 @@ export class QuerierApi implements PatternSource {
   }
 
   get honorsMaxBytes(): boolean {
-    return this.#lastQuerier.honorsMaxBytes;
+    return this.#lastQuerier.honorsMaxBytes ?? false;
+  }
+
+  /** Finds out `honorsMaxBytes` with a query that reads nothing, unless a querier has answered one. */
+  async detectQuerier(context: RequestContext): Promise<void> {
+    if (this.#lastQuerier.honorsMaxBytes !== undefined) return;
+    try {
+      await this.#sendQuery(EMPTY_QUERY, context, false);
+    } catch (error) {
+      if (!(error instanceof BadRequest)) throw error;
+    }
   }
 
   /** Runs a query. Its result stays charged to `context.memory`. */

@@ -165,9 +165,9 @@ export function createFrontend(
       request.kind === "instant"
         ? runSharded(query, request, context)
         : runSplits(query, request, context, options);
-    const maySkipEstimate = totalBytes === undefined && api.honorsMaxBytes;
+    const maySkipEstimate = totalBytes === undefined;
     const output =
-      maySkipEstimate && (await smallQueries.tryRun(query, request, context, runInParts));
+      maySkipEstimate && (await smallQueries.tryRun(query, request, { api, context, runInParts }));
     return output || (await runInParts(query));
   }
 }

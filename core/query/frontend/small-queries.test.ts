@@ -31,10 +31,10 @@ function printResult(output: QueryOutput, encoding?: QueryHints["encoding"]): st
 }
 
 /** The frontend learns from its first query what the querier supports. */
-async function start(options: TestFrontendOptions = {}) {
+async function start(options: TestFrontendOptions = {}, { isWarm = true } = {}) {
   const setup = createTestFrontend({ splitMs: 120_000, shardBytes: 1 << 30, ...options });
   const { frontend, querier, sentUrls } = setup;
-  await queryResult(frontend, rangeRequest('{app="none"}'));
+  if (isWarm) await queryResult(frontend, rangeRequest('{app="none"}'));
   const listPaths = async (query: string) => {
     sentUrls.length = 0;
     const request = rangeRequest(query, { encoding: { categorize: false } });
@@ -50,6 +50,15 @@ test("a small query is one request, without an estimate", async () => {
     const { listPaths } = await start({ now });
     for (const query of QUERIES) assert.deepEqual(await listPaths(query), ["query_range"]);
   }
+});
+
+test("the first query after a start is sent whole, after one that identifies the querier", async () => {
+  const { listPaths } = await start({ now: END }, { isWarm: false });
+  assert.deepEqual(await listPaths(COUNT), ["query", "query_range"]);
+  assert.deepEqual(await listPaths(COUNT), ["query_range"]);
+  const loki = await start({ now: END, asLoki: true }, { isWarm: false });
+  assert.deepEqual((await loki.listPaths(COUNT)).slice(0, 2), ["query", "stats"]);
+  assert.equal((await loki.listPaths(COUNT))[0], "stats");
 });
 
 test("a large query is refused once, and then starts with its estimate", async () => {

@@ -12,15 +12,19 @@ import { msToNs, nsToMs } from "../../model/time.ts";
 import type { QueryOutput, QueryRequest } from "../../ports/query-service.ts";
 import { listScans } from "../engine/limits/estimate.ts";
 import { makePlan } from "../engine/plan/plan.ts";
-import { NotSmall, type RequestContext } from "./querier-api.ts";
+import { NotSmall, type QuerierApi, type RequestContext } from "./querier-api.ts";
 import { type FrontendQuery, readsBoltIndex } from "./sharding.ts";
 
 const LARGE_FOR_MS = 10 * 60_000;
 const MAX_REMEMBERED = 1000;
 const MAX_KEY_CHARS = 1000;
 
-/** Runs a query in splits and shards. */
-type RunInParts = (query: FrontendQuery) => Promise<QueryOutput>;
+interface RunOptions {
+  readonly api: QuerierApi;
+  readonly context: RequestContext;
+  /** Runs a query in splits and shards. */
+  readonly runInParts: (query: FrontendQuery) => Promise<QueryOutput>;
+}
 
 export class SmallQueries {
   readonly #large = new Memo<{ untilMs: number }>(MAX_REMEMBERED);
@@ -29,8 +33,7 @@ export class SmallQueries {
   async tryRun(
     query: FrontendQuery,
     request: QueryRequest,
-    context: RequestContext,
-    runInParts: RunInParts,
+    { api, context, runInParts }: RunOptions,
   ): Promise<QueryOutput | undefined> {
     const { params, clock } = query;
     const { isEnabled, thresholds } = FAST_PATHS.smallQueries;
@@ -52,6 +55,9 @@ export class SmallQueries {
     // Recent lines change with each push, and the ingesters cache their own partial results.
     const isRecent = params.start >= clock.now() - msToNs(thresholds.recentMs);
     const isWhole = request.encoding !== undefined && (isRecent || request.kind === "instant");
+    // Over many streams, the parts of a query cost several times as much as the whole.
+    if (isWhole) await api.detectQuerier(context);
+    if (!api.honorsMaxBytes) return undefined;
     const send: FrontendQuery["send"] = (part, context) =>
       query.send({ ...part, maxBytes }, context);
     try {
