@@ -13,9 +13,3 @@ export interface ChunkRef {
    */
   readonly entries: number;
 }
-
-/** A chunk that an ingester has stored recently. Its sizes are 0 if only its key is known. */
-export interface FlushedChunk {
-  readonly fingerprint: bigint;
-  readonly ref: ChunkRef;
-}

@@ -13,7 +13,7 @@ export const SHARE_REQUEST = message({
   labels: [3, string],
   /** For each item, its stream's line and its time range. `lineBytes` has its number of chunks. */
   windows: [4, bytes],
-  /** The chunks of all items, as `encodeFlushed` writes them. */
+  /** The chunks of all items, as `FlushedChunks`. */
   chunks: [5, bytes],
 });
 

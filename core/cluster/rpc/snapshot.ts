@@ -18,7 +18,7 @@
  * response is a keepalive. A query may list 100,000 streams, so lists are packed into columns.
  */
 import { concatBytes } from "../../lib/compress/concat.ts";
-import type { ChunkRef, FlushedChunk } from "../../model/chunk-ref.ts";
+import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { CopySummaries, type Digest, SUMMARY_BYTES } from "../../model/digests.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { StreamWindow } from "../../ports/log-source.ts";
@@ -91,7 +91,7 @@ export const SNAPSHOT_RESPONSE = message({
   summaries: [1, bytes],
   streams: [2, STREAMS],
   status: [3, REPLICA_STATUS],
-  /** The recently flushed chunks, which may not be in a visible index yet. */
+  /** The recently flushed chunks, which may not be in a visible index yet, as `FlushedChunks`. */
   flushed: [4, bytes],
   /** A fragment of the encoded result. */
   result: [5, bytes],
@@ -153,41 +153,6 @@ export function* decodeOutlines(messages: readonly Uint8Array[]): Generator<Stre
         maxMs: numbers[offset++]!,
         lineBytes: numbers[offset++]!,
       };
-    }
-  }
-}
-
-export const FLUSHED_BYTES = 48;
-
-export function encodeFlushed(chunks: readonly FlushedChunk[]): Uint8Array {
-  const numbers = new Float64Array((FLUSHED_BYTES / 8) * chunks.length);
-  const fingerprints = new BigUint64Array(numbers.buffer);
-  let offset = 0;
-  for (const { fingerprint, ref } of chunks) {
-    fingerprints[offset++] = fingerprint;
-    numbers[offset++] = ref.fromMs;
-    numbers[offset++] = ref.throughMs;
-    numbers[offset++] = ref.checksum;
-    numbers[offset++] = ref.kb;
-    numbers[offset++] = ref.entries;
-  }
-  return new Uint8Array(numbers.buffer);
-}
-
-export function* decodeFlushed(messages: readonly Uint8Array[]): Generator<FlushedChunk> {
-  for (const encoded of messages) {
-    const numbers = new Float64Array(copyRecords(encoded, FLUSHED_BYTES));
-    const fingerprints = new BigUint64Array(numbers.buffer);
-    for (let offset = 0; offset < numbers.length; ) {
-      const fingerprint = fingerprints[offset++]!;
-      const ref = {
-        fromMs: numbers[offset++]!,
-        throughMs: numbers[offset++]!,
-        checksum: numbers[offset++]!,
-        kb: numbers[offset++]!,
-        entries: numbers[offset++]!,
-      };
-      yield { fingerprint, ref };
     }
   }
 }

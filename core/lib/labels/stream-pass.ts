@@ -16,8 +16,12 @@ export function filterPass<T>(
   if (pass === undefined || pass.count <= 1) return items;
   return items.filter((item) => {
     const stream = getStream(item);
-    return ((stream.hash32 ?? hashLabels32(stream)) >>> 0) % pass.count === pass.index;
+    return isInPass(stream.hash32 ?? hashLabels32(stream), pass);
   });
+}
+
+export function isInPass(hash32: number, pass: StreamPass | undefined): boolean {
+  return pass === undefined || pass.count <= 1 || (hash32 >>> 0) % pass.count === pass.index;
 }
 
 /** Returns the low half of the hash. Shards divide the high half, so their passes are even too. */

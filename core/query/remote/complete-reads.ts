@@ -12,8 +12,8 @@ import { QUERIER } from "../../cluster/rpc/methods.ts";
 import type { Network } from "../../cluster/rpc/quorum.ts";
 import { Quorum, unaryCall } from "../../cluster/rpc/quorum.ts";
 import type { ReplicaStatus } from "../../cluster/rpc/replica.ts";
-import type { FlushedChunk } from "../../model/chunk-ref.ts";
 import { Unavailable } from "../../model/errors.ts";
+import { type FlushedChunk, FlushedChunks } from "../../model/flushed-chunks.ts";
 import { addWarning } from "../../model/stats.ts";
 import type { Select } from "../../ports/log-source.ts";
 import type { Ring, RingIdentity } from "../../ports/ring.ts";
@@ -48,8 +48,8 @@ export interface ReplicaAccess {
 
 export interface CompleteRead<T> {
   readonly value: T;
-  /** The chunks that the same ingesters have flushed recently, with duplicates. Iterate only once. */
-  readonly flushed: Iterable<FlushedChunk>;
+  /** The chunks that the same ingesters have flushed recently, with duplicates. */
+  readonly flushed: FlushedChunks;
 }
 
 /** What a read that is complete has found out about the ingesters. */
@@ -188,7 +188,7 @@ export class CompleteReads {
     const { statuses, chunkKeys } = await requestStatuses(quorum, request);
     const coverage = this.#noteStatuses(select, statuses);
     const { holders } = coverage;
-    const flushed = parseChunkKeys(chunkKeys, select.tenant);
+    const flushed = FlushedChunks.from(parseChunkKeys(chunkKeys, select.tenant));
     return { value, flushed, holders, gaps: this.#findGaps(holders, statuses) };
   }
 

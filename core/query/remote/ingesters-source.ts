@@ -12,6 +12,7 @@ import { printMatchers } from "../../lib/labels/matcher.ts";
 import { distinctStreams, numbersByLabels } from "../../lib/labels/stream-numbers.ts";
 import type { StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
+import { NO_FLUSHED_CHUNKS } from "../../model/flushed-chunks.ts";
 import type { Schema } from "../../model/schema.ts";
 import { msToNs } from "../../model/time.ts";
 import type {
@@ -93,7 +94,7 @@ export class IngestersSource implements LogSource {
     };
     const snapshots = await this.#snapshots.read(shared);
     if (snapshots !== undefined) return snapshots;
-    if (await this.#canSkipIngesters(select)) return { value: [], flushed: [] };
+    if (await this.#canSkipIngesters(select)) return { value: [], flushed: NO_FLUSHED_CHUNKS };
     const read = (access: ReplicaAccess) => readStreams({ ...shared, ...access });
     return { ...(await this.#reads.run(select, read, { listsChunks: true })), ignoresPasses: true };
   }

@@ -7,11 +7,8 @@ import { SHARE } from "../../cluster/rpc/methods.ts";
 import type { Network } from "../../cluster/rpc/quorum.ts";
 import type { SHARE_REQUEST } from "../../cluster/rpc/share.ts";
 import {
-  decodeFlushed,
   decodeWindows,
-  encodeFlushed,
   encodeWindows,
-  FLUSHED_BYTES,
   MESSAGE_BYTES,
   type SizedStreamWindow,
 } from "../../cluster/rpc/snapshot.ts";
@@ -21,8 +18,8 @@ import { backoffMs } from "../../lib/concurrency/backoff.ts";
 import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
 import type { StreamId } from "../../model/block.ts";
-import type { FlushedChunk } from "../../model/chunk-ref.ts";
 import { BadRequest, Corrupt } from "../../model/errors.ts";
+import { FLUSHED_BYTES, type FlushedChunk, FlushedChunks } from "../../model/flushed-chunks.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
 import { newScanStats } from "../../model/stats.ts";
 import type { Ring, RingIdentity } from "../../ports/ring.ts";
@@ -113,7 +110,7 @@ async function* encodeShare({
       ...head,
       labels: labels.join("\n"),
       windows: encodeWindows(windows),
-      chunks: encodeFlushed(chunks),
+      chunks: FlushedChunks.from(chunks).bytes,
     };
   }
 }
@@ -144,7 +141,8 @@ export function serveShares(deps: ShareServerDeps): RpcHandlers {
           request.labels.length + (CHUNK_BYTES * request.chunks.length) / FLUSHED_BYTES,
         );
         const labels = request.labels.split("\n").map((text) => streamCache.fromText(text).labels);
-        const chunks = [...decodeFlushed([request.chunks])];
+        const packed = FlushedChunks.decode([request.chunks]);
+        const chunks = Array.from({ length: packed.length }, (_, position) => packed.at(position));
         let first = 0;
         for (const { stream, lineBytes: count, minTime, maxTime } of decodeWindows(
           request.windows,

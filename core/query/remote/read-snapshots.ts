@@ -5,7 +5,6 @@
  * those depend on the store's listing, the label policy and pending deletes.
  */
 
-import { decodeFlushed } from "../../cluster/rpc/snapshot.ts";
 import { backoffMs } from "../../lib/concurrency/backoff.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import {
@@ -16,6 +15,7 @@ import {
   Unavailable,
 } from "../../model/errors.ts";
 import { FAST_PATHS } from "../../model/fast-paths.ts";
+import { FlushedChunks } from "../../model/flushed-chunks.ts";
 import type { StreamSpans } from "../../ports/log-source.ts";
 import { confirmCopies } from "./choose-copies.ts";
 import type {
@@ -147,7 +147,8 @@ export class SnapshotReader {
           maxSpanBytes: 2 * windowBytes,
         })
       : await listChunks(copies, options);
-    return { ...streams, flushed: decodeFlushed(listings.flatMap(({ flushed }) => flushed)) };
+    const flushed = FlushedChunks.decode(listings.flatMap(({ flushed }) => flushed));
+    return { ...streams, flushed };
   }
 }
 

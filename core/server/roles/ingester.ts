@@ -135,7 +135,10 @@ export class IngesterRole {
         readStoreOutageMs: () => this.lifecycle.storeOutageMs,
       });
     this.#quorumGuard = new QuorumGuard(context, ports.cluster);
-    this.#uploaded = new UploadedChunks(this.storeBinding, context);
+    this.#uploaded = new UploadedChunks(this.storeBinding, {
+      ...context,
+      holder: this.ingester.memory.holder,
+    });
     this.lifecycle = new IngesterLifecycle(this.ingester, this.#uploaded, disk, this.#identity);
     this.source = new ReplayedSource(new IngesterSource(this.ingester), this.lifecycle.replayed);
     // Loki delays readiness so that the ring can propagate. A standalone process waits only if

@@ -8,10 +8,8 @@ import { getCallTenant } from "../../../cluster/rpc/call-metadata.ts";
 import type { MessageInit } from "../../../cluster/rpc/message.ts";
 import {
   decodeWindows,
-  encodeFlushed,
   encodeOutlines,
   encodeStreams,
-  FLUSHED_BYTES,
   KEEPALIVE_INTERVAL_MS,
   MESSAGE_BYTES,
   OUTLINE_BYTES,
@@ -35,6 +33,7 @@ import { parseLogQuery } from "../../../logql/syntax/parse.ts";
 import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
 import { SUMMARY_BYTES } from "../../../model/digests.ts";
 import { BadRequest, MemoryExhausted, TooManyStreams, Unavailable } from "../../../model/errors.ts";
+import { FLUSHED_BYTES, NO_FLUSHED_CHUNKS } from "../../../model/flushed-chunks.ts";
 import { nsToMsCeil } from "../../../model/time.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Select, StreamSpans, StreamWindow } from "../../../ports/log-source.ts";
@@ -184,21 +183,18 @@ class Snapshot {
     // The owners of the other copies probably describe as large a part.
     const listedFraction = listed.length / Math.max(1, owned.length);
     checkPassSize(Math.floor(listedFraction * this.#copies.streams.length), opening.pass);
-    const { bytes } = this.#copies.summaries;
-    const step = MESSAGE_BYTES - (MESSAGE_BYTES % SUMMARY_BYTES);
-    let first = 0;
-    for (; first + step < bytes.length; first += step)
-      yield { summaries: bytes.subarray(first, first + step) };
+    const summaries = splitRecords(this.#copies.summaries.bytes, SUMMARY_BYTES);
+    while (summaries.length > 1) yield { summaries: summaries.shift()! };
     if (describes && isUnlisted) yield* this.#outline();
     const status = getStatus?.();
-    const chunks = uploaded?.list(select) ?? [];
-    const chunksPerMessage = Math.floor(MESSAGE_BYTES / FLUSHED_BYTES);
-    while (chunks.length > chunksPerMessage)
-      yield { flushed: encodeFlushed(chunks.splice(-chunksPerMessage)) };
+    const flushed = splitRecords(
+      (uploaded?.list(select) ?? NO_FLUSHED_CHUNKS).bytes,
+      FLUSHED_BYTES,
+    );
+    while (flushed.length > 1) yield { flushed: flushed.shift()! };
     let heldStreams = 0;
     for (const { streamCount } of ingester.instances()) heldStreams += streamCount;
-    const flushed = encodeFlushed(chunks);
-    const last = { summaries: bytes.subarray(first), status, heldStreams, flushed };
+    const last = { summaries: summaries[0]!, status, heldStreams, flushed: flushed[0]! };
     yield* this.#describe(describes ? listed : [], { withDigests: false, last });
   }
 
@@ -361,6 +357,14 @@ class Snapshot {
       yield { result: result.subarray(offset, end), isLast: end >= result.length };
     }
   }
+}
+
+/** Divides records among one or more messages. */
+function splitRecords(bytes: Uint8Array, recordBytes: number): Uint8Array[] {
+  const step = MESSAGE_BYTES - (MESSAGE_BYTES % recordBytes);
+  return Array.from({ length: Math.ceil(bytes.length / step) || 1 }, (_, index) =>
+    bytes.subarray(step * index, step * (index + 1)),
+  );
 }
 
 function addWindows(windows: StreamWindow[], encoded: Uint8Array, streamCount: number): void {

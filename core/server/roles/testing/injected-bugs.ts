@@ -11,6 +11,7 @@ import { RingPusher } from "../../../ingest/distributor/ring-pusher.ts";
 import { Flusher } from "../../../ingest/ingester/flush.ts";
 import { Ingester } from "../../../ingest/ingester/ingester.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
+import { NO_FLUSHED_CHUNKS } from "../../../model/flushed-chunks.ts";
 import type { PushStream } from "../../../model/push.ts";
 import type { ReplicationSet } from "../../../ports/ring.ts";
 import { Querier } from "../../../query/engine/querier.ts";
@@ -177,7 +178,10 @@ function readUnchecked(change: (set: ReplicationSet) => ReplicationSet): () => v
   const restoreReads = patch(CompleteReads.prototype, {
     async run(select, read) {
       const quorum = this.createQuorum(select);
-      return { value: await read({ quorum, callLater: (call) => call(quorum) }), flushed: [] };
+      return {
+        value: await read({ quorum, callLater: (call) => call(quorum) }),
+        flushed: NO_FLUSHED_CHUNKS,
+      };
     },
     check: (_select, quorum) => ({
       quorum,

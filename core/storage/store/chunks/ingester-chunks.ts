@@ -5,10 +5,10 @@
  */
 
 import type { StreamId } from "../../../model/block.ts";
-import type { ChunkRef, FlushedChunk } from "../../../model/chunk-ref.ts";
-import { getOrInsert, groupBy } from "../../../model/maps.ts";
+import type { ChunkRef } from "../../../model/chunk-ref.ts";
+import type { FlushedChunk, FlushedChunks } from "../../../model/flushed-chunks.ts";
+import { groupBy } from "../../../model/maps.ts";
 import { addWarning } from "../../../model/stats.ts";
-import { msToNs } from "../../../model/time.ts";
 import type { Select, StreamSpans } from "../../../ports/log-source.ts";
 import { storedChunks } from "../../../ports/log-source.ts";
 import type { Buckets } from "../objects/buckets.ts";
@@ -17,7 +17,7 @@ import { asUnreadableError } from "../unreadable.ts";
 
 interface Reported {
   /** It may have duplicates. */
-  readonly flushed: Iterable<FlushedChunk>;
+  readonly flushed: FlushedChunks;
   /** What the index and the ingesters have listed. */
   readonly stored: readonly StreamSpans[];
   readonly recent: readonly StreamSpans[];
@@ -45,41 +45,43 @@ export async function listUnindexedChunks(
 }
 
 /**
- * Returns each flushed chunk that is not among the stored ones, once. After a large flush, every
- * replica reports every chunk, so they are found by their checksums and get no other key.
+ * Returns each flushed chunk that is not among the stored ones, once. They are found by their
+ * checksums, in a hash table with open addressing.
  */
-function findUnindexed(flushed: Iterable<FlushedChunk>, stored: readonly StreamSpans[]) {
-  const byChecksum = new Map<number, FlushedChunk[]>();
+export function findUnindexed(
+  flushed: FlushedChunks,
+  stored: readonly StreamSpans[],
+): FlushedChunk[] {
+  if (flushed.length === 0) return [];
+  const mask = 2 ** Math.ceil(Math.log2(2 * flushed.length)) - 1;
+  const slots = new Int32Array(mask + 1).fill(-1);
+  const isUnindexed = new Uint8Array(flushed.length);
   let firstMs = Infinity;
-  for (const chunk of flushed) {
-    const { fingerprint, ref } = chunk;
-    const same = getOrInsert(byChecksum, ref.checksum | 0, () => []);
-    if (indexOfChunk(same, fingerprint, ref) < 0) same.push(chunk);
-    firstMs = Math.min(firstMs, ref.fromMs);
+  for (let position = 0; position < flushed.length; position++) {
+    let slot = flushed.checksum(position) & mask;
+    while (slots[slot]! >= 0 && !flushed.haveEqualKeys(slots[slot]!, position))
+      slot = (slot + 1) & mask;
+    if (slots[slot]! >= 0) continue;
+    slots[slot] = position;
+    isUnindexed[position] = 1;
+    firstMs = Math.min(firstMs, flushed.fromMs(position));
   }
-  if (byChecksum.size === 0) return [];
-  const start = msToNs(firstMs);
+  const markIndexed = (fingerprint: bigint, ref: ChunkRef) => {
+    if (ref.fromMs < firstMs) return;
+    for (let slot = ref.checksum & mask; slots[slot]! >= 0; slot = (slot + 1) & mask)
+      if (flushed.hasKey(slots[slot]!, fingerprint, ref)) isUnindexed[slots[slot]!] = 0;
+  };
   for (const { stream, spans } of stored) {
-    for (const { ref } of storedChunks(spans.filter(({ maxTime }) => maxTime >= start))) {
-      const same = byChecksum.get(ref.checksum | 0) ?? [];
-      const index = indexOfChunk(same, stream.fingerprint, ref);
-      if (index >= 0) same.splice(index, 1);
+    for (const span of spans) {
+      if (span.kind !== "stored") continue;
+      for (const ref of span.listRefs?.() ?? storedChunks([span]).map(({ ref }) => ref))
+        markIndexed(stream.fingerprint, ref);
     }
   }
-  return [...byChecksum.values()].flat();
-}
-
-function indexOfChunk(
-  chunks: readonly FlushedChunk[],
-  fingerprint: bigint,
-  { fromMs, throughMs }: ChunkIdentity["ref"],
-): number {
-  return chunks.findIndex(
-    (chunk) =>
-      chunk.ref.fromMs === fromMs &&
-      chunk.ref.throughMs === throughMs &&
-      chunk.fingerprint === fingerprint,
-  );
+  const unindexed: FlushedChunk[] = [];
+  for (let position = 0; position < flushed.length; position++)
+    if (isUnindexed[position] === 1) unindexed.push(flushed.at(position));
+  return unindexed;
 }
 
 /** Builds a chunk reference from the fields of a key. Keys have no sizes, so those are 0. */

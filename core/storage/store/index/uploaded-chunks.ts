@@ -3,13 +3,14 @@
  * delay, so queriers get these chunks' keys from the ingesters and read them from the store.
  */
 
+import type { MemoryHolder, MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import { labelValue, printLabels } from "../../../lib/labels/labels.ts";
-import { compileMatcher, matchesAll } from "../../../lib/labels/matcher.ts";
-import { filterPass, hashLabels32 } from "../../../lib/labels/stream-pass.ts";
+import { compileMatcher } from "../../../lib/labels/matcher.ts";
+import { FlushedChunks } from "../../../model/flushed-chunks.ts";
 import { METRIC_NAME } from "../../../model/labels.ts";
 import { groupBy } from "../../../model/maps.ts";
 import { periodAt, type Schema } from "../../../model/schema.ts";
-import { storedTenant } from "../../../model/tenant.ts";
+import { storedTenant, type Tenant } from "../../../model/tenant.ts";
 import { nsToMs } from "../../../model/time.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import { toTicksMs } from "../../../ports/clock.ts";
@@ -21,25 +22,27 @@ import type { Buckets } from "../objects/buckets.ts";
 import { chunkId } from "../segments/keys.ts";
 import type { ChunkLocation, ChunkSink, IndexEntry, StoredChunk } from "../sink.ts";
 import { estimateVolume } from "./estimate-volume.ts";
+import { UPLOADED_CHUNK_BYTES, UploadedList } from "./uploaded-list.ts";
 
 export interface UploadedChunksDeps {
   readonly clock: Clock;
   readonly schema: Schema;
-}
-
-/** Every pass of a query looks at every entry, so its hash is kept. */
-interface UploadedChunk extends IndexEntry {
-  readonly hash32: number;
+  readonly holder?: MemoryHolder;
 }
 
 interface Upload {
-  readonly chunks: UploadedChunk[];
+  readonly lists: (readonly [Tenant, UploadedList])[];
   /** When the upload finished by the monotonic clock, or Infinity while it is in progress. */
   doneMs: number;
-  /** The same list as `chunks`, if they are those of other replicas. */
-  readonly adopted?: UploadedChunk[];
+  /** Set if the chunks are those of other replicas. These have not been added to `lists` yet. */
+  readonly adopted?: IndexEntry[];
+  bytes: number;
 }
 
+/** Chunks of other replicas are added to the lists when there are this many, or when needed. */
+const MAX_UNLISTED_CHUNKS = 2048;
+/** The labels of a chunk from before a restart are not those of a stream. */
+const RESTORED_CHUNK_BYTES = UPLOADED_CHUNK_BYTES + 700;
 /** Chunks of other replicas that were indexed within this time expire together. */
 const SAME_UPLOAD_MS = 5000;
 
@@ -58,7 +61,8 @@ const RECALLED_TABLES = 8;
 export class UploadedChunks implements ChunkSink {
   readonly #sink: ChunkSink;
   readonly #deps: UploadedChunksDeps;
-  #pending: UploadedChunk[] = [];
+  readonly #memory: MemoryReservation | undefined;
+  #pending: IndexEntry[] = [];
   #uploads: Upload[] = [];
   /** The tenants and IDs of the chunks that `restore` has added. */
   readonly #restored = new Set<string>();
@@ -66,6 +70,7 @@ export class UploadedChunks implements ChunkSink {
   constructor(sink: ChunkSink, deps: UploadedChunksDeps) {
     this.#sink = sink;
     this.#deps = deps;
+    this.#memory = deps.holder?.createReservation();
   }
 
   get generation(): number | undefined {
@@ -74,7 +79,8 @@ export class UploadedChunks implements ChunkSink {
 
   async put(chunk: StoredChunk): Promise<void> {
     await this.#sink.put(chunk);
-    this.#pending.push(toUploadedChunk(chunk));
+    const { tenant, fingerprint, ref, labels } = chunk;
+    this.#pending.push({ tenant, fingerprint, ref, labels });
   }
 
   async isMissing(chunk: ChunkLocation): Promise<boolean> {
@@ -82,38 +88,56 @@ export class UploadedChunks implements ChunkSink {
   }
 
   async uploadIndex(): Promise<void> {
-    const upload: Upload = { chunks: this.#pending, doneMs: Infinity };
+    const chunks = this.#pending;
     this.#pending = [];
-    const { clock } = this.#deps;
-    this.#dropExpired();
-    if (upload.chunks.length > 0) this.#uploads.push(upload);
+    const upload = this.#add(chunks, Infinity);
     try {
       await this.#sink.uploadIndex();
     } catch (error) {
-      this.#uploads = this.#uploads.filter((other) => other !== upload);
-      this.#pending = [...upload.chunks, ...this.#pending];
+      this.#keep((other) => other !== upload);
+      this.#pending = [...chunks, ...this.#pending];
       throw error;
     }
-    upload.doneMs = clock.ticksMs();
+    upload.doneMs = this.#deps.clock.ticksMs();
   }
 
   /** Adds a chunk that another replica has stored in place of this one. */
   adopt(entry: IndexEntry, indexedMs: number): void {
-    const chunk = toUploadedChunk(entry);
-    const upload = this.#uploads.findLast(
+    let upload = this.#uploads.findLast(
       ({ adopted, doneMs }) => adopted && Math.abs(doneMs - indexedMs) < SAME_UPLOAD_MS,
     );
-    if (upload !== undefined) return void upload.adopted!.push(chunk);
-    this.#dropExpired();
-    const chunks = [chunk];
-    this.#uploads.push({ chunks, adopted: chunks, doneMs: indexedMs });
+    if (upload === undefined) {
+      this.#dropExpired();
+      upload = { lists: [], adopted: [], doneMs: indexedMs, bytes: 0 };
+      this.#uploads.push(upload);
+    }
+    upload.bytes += UPLOADED_CHUNK_BYTES;
+    this.#memory?.forceReserve(UPLOADED_CHUNK_BYTES);
+    if (upload.adopted!.push(entry) === MAX_UNLISTED_CHUNKS) listAdopted(upload);
   }
 
+  #add(chunks: readonly IndexEntry[], doneMs: number, chunkBytes = UPLOADED_CHUNK_BYTES): Upload {
+    this.#dropExpired();
+    const upload = { lists: createLists(chunks), doneMs, bytes: chunkBytes * chunks.length };
+    if (chunks.length > 0) this.#uploads.push(upload);
+    this.#memory?.forceReserve(upload.bytes);
+    return upload;
+  }
+
+  /**
+   * The compactor may have rewritten the chunks of an expired upload, and reporting the originals
+   * would expose deleted lines.
+   */
   #dropExpired(): void {
     const oldestMs = this.#deps.clock.ticksMs() - INDEX_PROPAGATION_MS;
     if (!this.#uploads.some(({ doneMs }) => doneMs < oldestMs)) return;
     this.#restored.clear();
-    this.#uploads = this.#uploads.filter(({ doneMs }) => doneMs >= oldestMs);
+    this.#keep(({ doneMs }) => doneMs >= oldestMs);
+  }
+
+  #keep(isKept: (upload: Upload) => boolean): void {
+    this.#uploads = this.#uploads.filter(isKept);
+    this.#memory?.resize(this.#uploads.reduce((sum, { bytes }) => sum + bytes, 0));
   }
 
   /**
@@ -146,24 +170,26 @@ export class UploadedChunks implements ChunkSink {
    * restored.
    */
   restore(series: Iterable<SeriesRefs>, doneUnixMs: number): void {
-    const chunks: UploadedChunk[] = [];
+    const doneMs = toTicksMs(this.#deps.clock, doneUnixMs);
+    if (doneMs < this.#deps.clock.ticksMs() - INDEX_PROPAGATION_MS) return;
+    const chunks: IndexEntry[] = [];
     for (const chunk of indexEntries(series)) {
       const id = `${chunk.tenant} ${chunkId(chunk)}`;
-      if (!this.#restored.has(id)) chunks.push(toUploadedChunk(chunk));
+      if (!this.#restored.has(id)) chunks.push(chunk);
       this.#restored.add(id);
     }
-    const { clock } = this.#deps;
-    this.#uploads.push({ chunks, doneMs: toTicksMs(clock, doneUnixMs) });
+    this.#add(chunks, doneMs, RESTORED_CHUNK_BYTES);
   }
 
   /** Returns the matching chunks of the pass that overlap the time range. */
-  list(select: Select): IndexEntry[] {
-    return [...this.#matching(select)];
+  list(select: Select): FlushedChunks {
+    const found = this.#find(select);
+    return FlushedChunks.decode(found.map(([{ chunks }, at]) => chunks.select(at).bytes));
   }
 
   /** Returns their keys. */
   names(select: Select): string[] {
-    return Array.from(this.#matching(select), ({ tenant, fingerprint, ref }) =>
+    return this.#listEntries(select).map(({ tenant, fingerprint, ref }) =>
       chunkKey(periodAt(this.#deps.schema, ref.fromMs)!.schema, tenant, fingerprint, ref),
     );
   }
@@ -175,7 +201,7 @@ export class UploadedChunks implements ChunkSink {
       throughMs: nsToMs(select.through),
       wholeKb: true,
     };
-    const streams = groupBy(this.#matching(select), ({ labels }) => printLabels(labels));
+    const streams = groupBy(this.#listEntries(select), ({ labels }) => printLabels(labels));
     return Array.from(streams.values(), (chunks) => {
       const { labels, fingerprint } = chunks[0]!;
       const refs = chunks.map(({ ref }) => ref);
@@ -183,26 +209,34 @@ export class UploadedChunks implements ChunkSink {
     });
   }
 
-  *#matching({ tenant, matchers, from, through, pass }: Select): Generator<IndexEntry> {
+  #listEntries(select: Select): IndexEntry[] {
+    const { tenant } = select;
+    return this.#find(select).flatMap(([{ chunks, labels }, positions]) =>
+      positions.map((position) => ({ ...chunks.at(position), tenant, labels: labels[position]! })),
+    );
+  }
+
+  #find({ tenant, matchers, from, through, pass }: Select): [UploadedList, positions: number[]][] {
     const compiled = matchers.filter(({ name }) => name !== METRIC_NAME).map(compileMatcher);
-    const fromMs = nsToMs(from);
-    const throughMs = nsToMs(through);
-    const oldestMs = this.#deps.clock.ticksMs() - INDEX_PROPAGATION_MS;
-    for (const { chunks, doneMs } of this.#uploads) {
-      // Skip expired uploads. The compactor may have rewritten their chunks, and reporting the
-      // originals would expose deleted lines.
-      if (doneMs < oldestMs) continue;
-      for (const chunk of filterPass(chunks, pass, (entry) => entry)) {
-        const { tenant: owner, ref, labels } = chunk;
-        if (owner !== tenant || ref.fromMs > throughMs || ref.throughMs < fromMs) continue;
-        if (matchesAll(compiled, labels)) yield chunk;
-      }
+    const select = { matchers: compiled, pass, fromMs: nsToMs(from), throughMs: nsToMs(through) };
+    this.#dropExpired();
+    const found: [UploadedList, number[]][] = [];
+    for (const upload of this.#uploads) {
+      listAdopted(upload);
+      for (const [owner, list] of upload.lists)
+        if (owner === tenant) found.push([list, list.find(select)]);
     }
+    return found;
   }
 }
 
-function toUploadedChunk({ tenant, fingerprint, ref, labels }: IndexEntry): UploadedChunk {
-  return { tenant, fingerprint, ref, labels, hash32: hashLabels32({ labels, fingerprint }) };
+function createLists(chunks: readonly IndexEntry[]): Upload["lists"] {
+  const byTenant = groupBy(chunks, ({ tenant }) => tenant);
+  return Array.from(byTenant, ([tenant, entries]) => [tenant, new UploadedList(entries)]);
+}
+
+function listAdopted({ lists, adopted }: Upload): void {
+  if (adopted?.length) for (const list of createLists(adopted.splice(0))) lists.push(list);
 }
 
 function* indexEntries(series: Iterable<SeriesRefs>): Generator<IndexEntry> {
