@@ -23,7 +23,7 @@ import { toBlockHandle } from "../../storage/store/open-span.ts";
 import type { ChosenCopies, Copy } from "./choose-copies.ts";
 import { findDifferences, type Interval, invertIntervals, sliceDigests } from "./differences.ts";
 import type { Listing, Page, PageRequest } from "./snapshot.ts";
-import { deferLabels, type StreamCache, shouldDeferLabels } from "./stream-cache.ts";
+import { DeferredStream, type StreamCache, shouldDeferLabels } from "./stream-cache.ts";
 import { clipWindow, coverBlocks, type SizedWindow } from "./windows.ts";
 
 export interface SpanOptions {
@@ -85,7 +85,7 @@ function toCopy(
   { streamCache }: SpanOptions,
 ): DescribedCopy {
   const isDeferred = defersLabels && hash !== undefined;
-  const stream = isDeferred ? deferLabels(labels, hash) : streamCache.fromText(labels);
+  const stream = isDeferred ? new DeferredStream(labels, hash) : streamCache.fromText(labels);
   return { listing, position, replacesFirst, stream, chunks, intervals: undefined };
 }
 

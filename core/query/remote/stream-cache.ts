@@ -25,20 +25,25 @@ export function shouldDeferLabels(streams: number, { pass }: Select): boolean {
 }
 
 /**
- * Returns a stream whose labels are parsed on first use. Those of a stream that an ingester
- * aggregates are seldom used, and parsing them would take most of the querier's time.
+ * A stream whose labels are parsed on first use. Those of a stream that an ingester aggregates are
+ * seldom used, and parsing them would take most of the querier's time. A copy of its own properties
+ * has no labels.
  */
-export function deferLabels(text: string, fingerprint: bigint): StreamId {
-  let labels: Labels | undefined;
-  return {
-    get labels() {
-      labels ??= parseLabels(text);
-      return labels;
-    },
-    fingerprint,
-    deferredText: text,
-    cachedNumber: 0,
-  };
+export class DeferredStream implements StreamId {
+  readonly deferredText: string;
+  readonly fingerprint: bigint;
+  cachedNumber = 0;
+  #labels: Labels | undefined;
+
+  constructor(text: string, fingerprint: bigint) {
+    this.deferredText = text;
+    this.fingerprint = fingerprint;
+  }
+
+  get labels(): Labels {
+    this.#labels ??= parseLabels(this.deferredText);
+    return this.#labels;
+  }
 }
 
 export class StreamCache {

@@ -11,7 +11,7 @@ import { printLabels } from "../../lib/labels/labels.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { IndexedSeries } from "../../storage/tsdb/series-cache.ts";
-import { deferLabels, type StreamCache } from "./stream-cache.ts";
+import { DeferredStream, type StreamCache } from "./stream-cache.ts";
 
 type StreamChunks = Pick<MessageOf<typeof STREAM_CHUNKS>, "labels" | "table">;
 
@@ -81,7 +81,7 @@ export function decodeStreamChunks(
         entries: view.getUint32(offset + ENTRIES_OFFSET),
       });
     }
-    if (defersLabels) return { stream: deferLabels(text, fingerprint), chunks };
+    if (defersLabels) return { stream: new DeferredStream(text, fingerprint), chunks };
     const stream = streamCache.fromText(text);
     // Keep the stored fingerprint, which differs from the hash of the labels if Loki resolved a
     // collision.

@@ -12,13 +12,7 @@ import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { assert } from "../../model/errors.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
-import {
-  DAY_MS,
-  isBolt,
-  periodsWithin,
-  type Schema,
-  type SchemaPeriod,
-} from "../../model/schema.ts";
+import { DAY_MS, isBolt, periodRange, type Schema, type SchemaPeriod } from "../../model/schema.ts";
 import { NS_PER_SECOND } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
@@ -109,6 +103,7 @@ export class Bucket implements ChunkSink {
   readonly #options: BucketOptions;
   readonly #head = new IndexHead();
   readonly #ownsPeriod = (period: SchemaPeriod) => this.#options.periods?.has(period) ?? true;
+  readonly #ownedRanges: readonly ReturnType<typeof periodRange>[];
   #lastUploadSeconds = 0;
 
   constructor(options: BucketOptions) {
@@ -119,6 +114,9 @@ export class Bucket implements ChunkSink {
       assert(schema?.includes(period) ?? true, "a store has a period of another schema");
     this.#options = options;
     this.schema = schema;
+    this.#ownedRanges = (schema ?? []).flatMap((period, index) =>
+      this.#ownsPeriod(period) ? periodRange(schema!, index) : [],
+    );
     this.objects = objects;
     this.measureDisk = options.measureDisk;
     this.indexObjects = options.indexObjects ?? objects;
@@ -167,7 +165,10 @@ export class Bucket implements ChunkSink {
 
   /** Whether a chunk with this time range belongs in this bucket. */
   ownsChunk(time: Pick<ChunkRef, "fromMs" | "throughMs">): boolean {
-    return this.schema === undefined || periodsWithin(this.schema, time).some(this.#ownsPeriod);
+    if (this.schema === undefined) return true;
+    return this.#ownedRanges.some(
+      ({ fromMs, endMs }) => fromMs <= time.throughMs && time.fromMs < endMs,
+    );
   }
 
   /**

@@ -63,6 +63,8 @@ export class StoreSource implements LogSource {
   readonly #options: StoreSourceOptions;
   readonly #pruner: ChunkPruner;
   readonly #averageSize = { kb: TYPICAL_KB };
+  /** All spans of a listing share one, also if they are created one by one. */
+  readonly #contexts = new WeakMap<Select, ChunkReadContext>();
 
   constructor(options: StoreSourceOptions) {
     this.#options = options;
@@ -92,7 +94,7 @@ export class StoreSource implements LogSource {
     if (select.stats !== undefined) select.stats.chunksRef += countChunks(found);
     const pacer = new Pacer(clock, select.signal);
     const streams: StreamSpans[] = [];
-    const context = this.#createReadContext(select);
+    const context = this.#getReadContext(select);
     if (this.#joinsChunks(found, select, hints)) {
       const { tenant, stats, signal } = select;
       await segments.openFor(samples, { tenant, stats: stats!, signal, purpose: "columns" });
@@ -197,12 +199,12 @@ export class StoreSource implements LogSource {
   /** Creates a span for a chunk, which need not be indexed yet. */
   span(select: Select, stream: StreamId, ref: ChunkRef): Span {
     if (select.stats !== undefined) select.stats.chunksRef++;
-    return new StoredChunkSpan(this.#createReadContext(select), stream.fingerprint, ref);
+    return new StoredChunkSpan(this.#getReadContext(select), stream.fingerprint, ref);
   }
 
   /** Creates the spans of chunks that another process has listed, in the order of `found`. */
   async locatedSpans(select: Select, found: readonly IndexedSeries[]): Promise<StreamSpans[]> {
-    const context = this.#createReadContext(select);
+    const context = this.#getReadContext(select);
     if (this.#options.segments.isEnabled) return await this.#joinChunks(found, context);
     return found.map(({ stream, chunks }) => ({
       stream,
@@ -210,9 +212,14 @@ export class StoreSource implements LogSource {
     }));
   }
 
-  #createReadContext(select: Select): ChunkReadContext {
-    const averageSize = this.#averageSize;
-    return { ...this.#options, select, averageSize, defaultKb: Math.ceil(averageSize.kb) };
+  #getReadContext(select: Select): ChunkReadContext {
+    let context = this.#contexts.get(select);
+    if (context === undefined) {
+      const averageSize = this.#averageSize;
+      context = { ...this.#options, select, averageSize, defaultKb: Math.ceil(averageSize.kb) };
+      this.#contexts.set(select, context);
+    }
+    return context;
   }
 
   /**

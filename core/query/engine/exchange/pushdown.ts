@@ -10,6 +10,7 @@
 import { ReaderLost } from "../../../model/errors.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { getOrInsert } from "../../../model/maps.ts";
+import { NS_PER_MS } from "../../../model/time.ts";
 import type {
   RemoteReader,
   RemoteSpan,
@@ -41,13 +42,17 @@ export class Pushdown {
    */
   claimWindows(input: SpansInOrder): SpansInOrder {
     const { stream, spans } = input;
-    // Most streams have one chunk, in one ingester.
-    const only = spans.length === 1 ? pushdownTarget(spans[0]!.span) : undefined;
-    if (only !== undefined) {
-      this.#addWindow(only, spans[0]!);
-      return { stream, spans: [] };
-    }
     if (spans.every(({ span }) => pushdownTarget(span) === undefined)) return input;
+    // Most streams have chunks that follow each other, so no interval has to be cut.
+    if (areApart(spans)) {
+      const localSpans: OrderedSpan[] = [];
+      for (const span of spans) {
+        const target = pushdownTarget(span.span);
+        if (target === undefined) localSpans.push(span);
+        else this.#addWindow(target, span);
+      }
+      return { stream, spans: localSpans };
+    }
     const localSpans = spans.filter(({ span }) => pushdownTarget(span) === undefined);
     const targets = spans.flatMap(({ span }) => pushdownTarget(span) ?? []);
     const targetByReader = new Map(targets.map((target) => [target.reader, target]));
@@ -110,6 +115,13 @@ export function decodeResult(bytes: Uint8Array, leafCount: number): PartialResul
  */
 function pushdownTarget(span: Span) {
   return span.kind === "remote" ? span.pushdown : undefined;
+}
+
+/** Whether the spans ascend, and no two have rows of the same millisecond. */
+function areApart(spans: readonly ScanBounds[]): boolean {
+  for (let index = 1; index < spans.length; index++)
+    if (spans[index]!.low - spans[index - 1]!.high < NS_PER_MS) return false;
+  return true;
 }
 
 /** Returns a remote span that fetches only the rows from `low` to `high`. */

@@ -12,6 +12,7 @@ import { labelsEqual } from "../../../lib/labels/labels.ts";
 import { compareBigInts, maxBigInt, minBigInt } from "../../../model/bigints.ts";
 import type { Block, StreamId } from "../../../model/block.ts";
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
+import { getOrInsert } from "../../../model/maps.ts";
 import { msToNs, nsToMs, nsToMsCeil } from "../../../model/time.ts";
 import type { IndexedChunk } from "../../../ports/chunk-index.ts";
 import type { BlockHandle, Span, StreamSpans, SymbolsTest } from "../../../ports/log-source.ts";
@@ -118,7 +119,8 @@ export interface SourceSpan extends ScanTarget {
  */
 export function listSpans(sources: readonly (readonly StreamSpans[])[]): SourceSpan[] {
   let all: SourceSpan[] = [];
-  const inMemory = new Set<string>();
+  /** By checksum, since printing the key of each chunk would take longer than scanning it. */
+  const inMemory = new Map<number, SourceSpan[]>();
   let unstoredFrom: bigint | undefined;
   let hasRuns = false;
   for (const found of sources.toReversed()) {
@@ -130,7 +132,8 @@ export function listSpans(sources: readonly (readonly StreamSpans[])[]): SourceS
           continue;
         }
         all.push({ stream, span, age: all.length, chunk: undefined });
-        if (span.storedAs !== undefined) inMemory.add(getChunkKey(stream, span.storedAs));
+        if (span.storedAs !== undefined)
+          getOrInsert(inMemory, span.storedAs.checksum | 0, () => []).push(all.at(-1)!);
       }
     }
   }
@@ -142,10 +145,11 @@ export function listSpans(sources: readonly (readonly StreamSpans[])[]): SourceS
   }
   if (unstoredFrom !== undefined) all = splitRunsFrom(all, unstoredFrom);
   if (inMemory.size === 0) return all;
-  return all.filter(
-    ({ stream, span }) =>
-      span?.kind !== "stored" || !inMemory.has(getChunkKey(stream, span.chunk.ref)),
-  );
+  return all.filter(({ stream, span }) => {
+    if (span?.kind !== "stored") return true;
+    const { ref } = span.chunk;
+    return !inMemory.get(ref.checksum | 0)?.some((copy) => isStoredAs(copy, stream, ref));
+  });
 }
 
 function splitRunsFrom(inputs: readonly SourceSpan[], time: bigint): SourceSpan[] {
@@ -159,9 +163,11 @@ function splitRunsFrom(inputs: readonly SourceSpan[], time: bigint): SourceSpan[
   return all;
 }
 
-/** Returns a unique key for a chunk. The checksum already covers the tenant and the labels. */
-function getChunkKey({ fingerprint }: StreamId, { fromMs, throughMs, checksum }: ChunkRef): string {
-  return `${fingerprint} ${fromMs} ${throughMs} ${checksum}`;
+/** Compares the rest of a chunk's key. The checksum already covers the tenant and the labels. */
+function isStoredAs({ stream, span }: SourceSpan, other: StreamId, ref: ChunkRef): boolean {
+  const { fromMs, throughMs } = (span as Exclude<Span, { kind: "stored" }>).storedAs!;
+  const hasSameBounds = fromMs === ref.fromMs && throughMs === ref.throughMs;
+  return hasSameBounds && stream.fingerprint === other.fingerprint;
 }
 
 /**

@@ -53,7 +53,10 @@ export class Buckets implements ChunkSink {
    */
   spans(select: Select, stream: StreamId, refs: readonly ChunkRef[]): Span[] {
     if (select.wants?.(stream) === false) return [];
-    return refs.flatMap((ref) => this.findBucket(ref)?.span(select, stream, ref) ?? []);
+    const spans = refs.map((ref) => this.findBucket(ref)?.span(select, stream, ref));
+    return spans.includes(undefined)
+      ? spans.filter((span) => span !== undefined)
+      : (spans as Span[]);
   }
 
   /** Like `spans` for each item, but looks its chunks up in the segments. They share one bucket. */
