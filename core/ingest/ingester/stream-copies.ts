@@ -7,6 +7,7 @@ import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import { CopySummaries, type Digest, type Digests, SUMMARY_BYTES } from "../../model/digests.ts";
 import { nsToMsCeil } from "../../model/time.ts";
 import type { Select } from "../../ports/log-source.ts";
+import type { UnflushedChunk } from "../../storage/chunk/unflushed-chunk.ts";
 import { ChunkSpan } from "./chunk-span.ts";
 import type { Ingester } from "./ingester.ts";
 import { getStreamToken } from "./ownership.ts";
@@ -37,12 +38,13 @@ export interface StreamCopies {
  */
 const ALIGNMENT_MS = 1 << 16;
 const STREAMS_PER_STEP = 256;
+const SAMPLED_STREAMS = 512;
 /** The memory of a listed copy, and of the snapshot of one of its chunks besides its span. */
 const COPY_BYTES = SUMMARY_BYTES + 30;
 const SNAPSHOT_BYTES = 100;
 
 /**
- * The range must consist of whole milliseconds. `admit` gets the number of selected streams before any
+ * The range must consist of whole milliseconds. `admit` gets the estimated number of copies before any
  * is listed, and may throw.
  */
 export async function listCopies(
@@ -60,7 +62,7 @@ export async function listCopies(
   const fromMs = Math.floor(firstMs / ALIGNMENT_MS) * ALIGNMENT_MS;
   const endMs = Math.ceil((nsToMsCeil(through) + 1) / ALIGNMENT_MS) * ALIGNMENT_MS;
   const selected = instance === undefined ? [] : selectStreams(instance, select);
-  admit?.(selected.length);
+  admit?.(estimateCopies(selected, firstMs, lastMs));
   select.memory?.reserve(COPY_BYTES * selected.length);
   const nowMs = ingester.deps.clock.ticksMs();
   const streams: Stream[] = [];
@@ -78,7 +80,7 @@ export async function listCopies(
     for (const { builder, digests, expiresMs = Infinity } of stream.chunks) {
       // Sweeps release a chunk at different times on each replica, but all leave it out from now on.
       if (builder.rows === 0 || expiresMs < nowMs) continue;
-      if (builder.lastMs >= firstMs && builder.firstMs <= lastMs) rows += builder.rows;
+      if (overlaps(builder, firstMs, lastMs)) rows += builder.rows;
       const digest = digests?.sumOverlapping(fromMs, endMs);
       hasDigests &&= digest !== undefined;
       a = (a + (digest?.a ?? 0)) | 0;
@@ -98,6 +100,22 @@ export async function listCopies(
     getChunks: (position) =>
       (snapshots[position] ??= takeSnapshot(ingester, streams[position]!, select)),
   };
+}
+
+/** A query of an earlier day selects as many streams as a recent one, but gets none of them. */
+function estimateCopies(streams: readonly Stream[], firstMs: number, lastMs: number): number {
+  const samples = Math.min(streams.length, SAMPLED_STREAMS);
+  let found = 0;
+  for (let sample = 0; sample < samples; sample++) {
+    const { chunks } = streams[Math.floor((sample * streams.length) / samples)]!;
+    if (chunks.some(({ builder }) => builder.rows > 0 && overlaps(builder, firstMs, lastMs)))
+      found++;
+  }
+  return found && Math.ceil((found * streams.length) / samples);
+}
+
+function overlaps(chunk: UnflushedChunk, firstMs: number, lastMs: number): boolean {
+  return chunk.lastMs >= firstMs && chunk.firstMs <= lastMs;
 }
 
 function takeSnapshot(
