@@ -375,7 +375,8 @@ export class Querier implements QueryService {
     return this.#deps.memory?.run(work, signal) ?? work(unlimitedMemory());
   }
 
-  #createContext({ scanner, limits }: Scope, signal: AbortSignal, memory: MemoryReservation) {
+  #createContext(scope: Scope, signal: AbortSignal, memory: MemoryReservation) {
+    const { scanner, limits, passPlans } = scope;
     const { search, clock } = this.#deps;
     const timeLimit = new TimeLimit(limits.queryTimeoutMs, clock, signal);
     const context = {
@@ -386,6 +387,7 @@ export class Querier implements QueryService {
       signal: timeLimit.signal,
       memory,
       listPermits: this.#deps.memory?.listPermits,
+      passPlans,
     };
     return { timeLimit, context };
   }

@@ -13,6 +13,7 @@ import { joinSources } from "../../storage/store/merged-source.ts";
 import type { PeerQueriers } from "./exchange/spread.ts";
 import { mergeTenantLimits, TenantSource } from "./multi-tenant.ts";
 import type { Scanner } from "./runtime/context.ts";
+import type { PassPlans } from "./runtime/pass-plans.ts";
 import type { QueryMemory } from "./runtime/query-memory.ts";
 import type { PartialResultRegion } from "./scan/partial-results.ts";
 import { type ScannerOptions, SourceScanner } from "./scan/scanner.ts";
@@ -26,6 +27,7 @@ export interface Scope {
   readonly source: LogSource;
   readonly scanner: Scanner;
   readonly limits: Limits;
+  readonly passPlans?: PassPlans | undefined;
 }
 
 export interface ScopeDeps extends Pick<ScannerOptions, "fetch" | "workers" | "taskBytes"> {
@@ -63,10 +65,8 @@ export function createQueryScope(
       : tenants.flatMap((id) => sources.map((source) => new TenantSource(source, id)));
   const mergedLimits = mergeTenantLimits(tenants.map((id) => limits.forTenant(id)));
   const maxMemoryBytes = mergedLimits.maxQueryMemoryBytes;
-  const cache = partialResults && {
-    region: partialResults,
-    scope: JSON.stringify([tenants, shards, policyKey]),
-  };
+  const scope = JSON.stringify([tenants, shards, policyKey]);
+  const cache = partialResults && { region: partialResults, scope };
   const spread = deps.peers && tenants.length === 1 ? { peers: deps.peers, tenant } : undefined;
   const options = {
     cache,
@@ -82,5 +82,6 @@ export function createQueryScope(
     source: joinSources(tenantSources),
     scanner: scanner ?? new SourceScanner(tenant, tenantSources, options),
     limits: mergedLimits,
+    passPlans: memory?.passPlans.forScope(scope),
   };
 }

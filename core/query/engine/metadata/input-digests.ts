@@ -49,7 +49,11 @@ export async function digestInputs(
       memory.close();
     }
   }
-  for await (const { streams, areMany } of readInPasses(list, context)) {
+  for await (const { streams, areMany } of readInPasses(
+    list,
+    { ...select, kind: "digest" },
+    context,
+  )) {
     for (const { stream, spans } of streams) {
       const streamId = toInt32(stream.fingerprint);
       for (const span of spans) {

@@ -49,7 +49,7 @@ export function createMetadataQueries(
     );
     const window = applyRangeLimits(request, scope.limits, clock.now());
     if (window === undefined) return undefined;
-    const { source, tenant, limits } = scope;
+    const { source, tenant, limits, passPlans } = scope;
     const stats = newScanStats();
     const pacer = new Pacer(clock, signal);
     const { matchers = [] } = request;
@@ -80,7 +80,7 @@ export function createMetadataQueries(
       for (const text of stats.warnings) request.warn?.(text);
       return result;
     };
-    return { source, limits, window, stats, lookUp, readVolumes, reportWarnings };
+    return { source, limits, passPlans, window, stats, lookUp, readVolumes, reportWarnings };
   }
 
   return {
@@ -127,6 +127,7 @@ export function createMetadataQueries(
           pacer: new Pacer(clock, signal),
           signal,
           listPermits: deps.memory?.listPermits,
+          passPlans: query.passPlans,
         };
         const digests = await query.lookUp((select, memory) =>
           digestInputs(query.source, { ...select, ...scan }, windows, { ...context, memory }),

@@ -145,7 +145,7 @@ async function* readFirstLines(input: LinesInput): AsyncGenerator<readonly Order
     memory.resize(estimateBatchMemory(first));
   }
   try {
-    yield* readInPasses(read, context);
+    yield* readInPasses(read, { ...input.request, kind: "ordered" }, context);
     for (let start = 0; start < first.length; start += PASS_BATCH_LINES)
       yield first.slice(start, start + PASS_BATCH_LINES);
   } finally {

@@ -22,7 +22,7 @@ export async function* readUnorderedRows(
   try {
     const scan = (pass: StreamPass) =>
       context.scanner.scan({ ...request, lease, byStream: true, pass }, context);
-    for await (const input of readInPasses(scan, context)) {
+    for await (const input of readInPasses(scan, { ...request, kind: "unordered" }, context)) {
       const range = rowsWithin(input.block, request.from, request.through);
       if (range.first === range.end) continue;
       const matches = await pipeline.run(input, range);

@@ -14,6 +14,7 @@ import type { Span, StreamPass } from "../../../ports/log-source.ts";
 import type { Direction } from "../../../ports/query-service.ts";
 import type { LeafRun } from "../operators/range/leaf.ts";
 import type { LogConsumer, MetricScan } from "../plan/physical.ts";
+import type { PassPlans } from "./pass-plans.ts";
 import type { ListPermits } from "./stream-passes.ts";
 
 export interface ScanContext {
@@ -34,6 +35,7 @@ export interface ScanContext {
   readonly maxBytes?: number | undefined;
   /** Lets scans over many streams take turns, so that their lists fit into memory. */
   readonly listPermits?: ListPermits | undefined;
+  readonly passPlans?: PassPlans | undefined;
 }
 
 export type PipelineContext = Pick<ScanContext, "search" | "clock" | "signal">;

@@ -19,6 +19,7 @@ import { LimitExceeded, MemoryExhausted } from "../../../model/errors.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Meter } from "../../../ports/meter.ts";
 import type { ProcessMemory } from "../../../ports/process-memory.ts";
+import { PassPlanCache } from "./pass-plans.ts";
 import { ListPermits } from "./stream-passes.ts";
 
 export interface QueryMemoryDeps {
@@ -84,6 +85,7 @@ export class QueryMemory {
    */
   readonly permits: Semaphore;
   readonly listPermits = new ListPermits();
+  readonly passPlans = new PassPlanCache();
   readonly #deps: QueryMemoryDeps;
   /**
    * Restarted queries take turns through this lock. The query that holds it has priority in the

@@ -15,6 +15,7 @@ import { NOOP_METER } from "../../../ports/meter.ts";
 import type { QueryRequest } from "../../../ports/query-service.ts";
 import { TestIngesters } from "../../../server/grpc/testing/ingesters.ts";
 import { settle } from "../../../sim/clock.ts";
+import { DeferredStream } from "../../remote/stream-cache.ts";
 import { Querier } from "../querier.ts";
 import { toPushedStream } from "../scan/memory-scanner.ts";
 import { QueryMemory } from "./query-memory.ts";
@@ -164,6 +165,41 @@ test("concurrent queries over many streams take turns, and none runs out of memo
   assert.deepEqual(budget.heldByTasks(), {});
 });
 
+test("a repeated query starts with its earlier passes, and another range does not", async (t) => {
+  const { run, source } = await setUp({ streams: 90, queryBytes: 64 << 20 });
+  configureFastPaths("streamPasses.memoryFraction=0,streamPasses.minStreams=20");
+  const { mock } = t.mock.method(source, "streams");
+  const listPasses = async (query: string, options = {}) => {
+    mock.resetCalls();
+    const result = await run(query, options);
+    return { result, passes: mock.calls.map((call) => call.arguments[0].pass!) };
+  };
+  for (const query of ['sum(count_over_time({app="x"} [20s]))', '{app="x"} |= "u3"']) {
+    const first = await listPasses(query);
+    const second = await listPasses(query);
+    assert.ok(first.passes[0]!.isTentative);
+    assert.ok(second.passes.length > 1 && second.passes.every(({ count }) => count > 1));
+    assert.equal(
+      Math.round(1000 * second.passes.reduce((sum, { count }) => sum + 1 / count, 0)),
+      1000,
+    );
+    assert.deepEqual(second.result, first.result);
+    const longer = { start: START - 10n * (NOW - START) };
+    assert.ok((await listPasses(query, longer)).passes[0]!.isTentative);
+  }
+});
+
+test("streams that have no lines in the range cause no passes", async () => {
+  const { run } = await setUp({ streams: 600, queryBytes: 64 << 20 });
+  configureFastPaths("streamPasses.memoryFraction=0,streamPasses.minStreams=20");
+  const earlier = { start: START - 10n * (NOW - START), end: START - 9n * (NOW - START) };
+  takeFastPathUses();
+  for (const query of ['sum(count_over_time({app="x"} [20s]))', '{app="x"}'])
+    await run(query, earlier);
+  const { streamPasses, snapshots } = takeFastPathUses();
+  assert.deepEqual({ streamPasses, snapshots }, { streamPasses: undefined, snapshots: 2 });
+});
+
 test("a scan that is cancelled while it waits returns the permits that it has", async () => {
   const permits = new ListPermits();
   const release = await permits.acquire(12, signal);
@@ -184,9 +220,9 @@ test("the querier reads no labels of the streams that the ingesters aggregate", 
   source.streams = async (...args) => {
     const found = await streams(...args);
     for (const { stream } of found) {
-      const { get } = Object.getOwnPropertyDescriptor(stream, "labels")!;
-      assert.ok(get, "the labels are not deferred");
-      Object.defineProperty(stream, "labels", { get: () => ++reads && get() });
+      assert.ok(stream instanceof DeferredStream, "the labels are not deferred");
+      const get = () => ++reads && Reflect.get(DeferredStream.prototype, "labels", stream);
+      Object.defineProperty(stream, "labels", { get });
     }
     return found;
   };

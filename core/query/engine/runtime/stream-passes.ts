@@ -12,6 +12,7 @@ import { Semaphore } from "../../../lib/concurrency/semaphore.ts";
 import { TooManyStreams } from "../../../model/errors.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import type { StreamPass } from "../../../ports/log-source.ts";
+import type { PassPlans, PlannedPass, ScanKey } from "./pass-plans.ts";
 
 /** The labels of a stream from another process, with a few chunks and their scan state. */
 const LISTED_STREAM_BYTES = 2500;
@@ -27,6 +28,7 @@ export interface PassContext {
   readonly memory: MemoryReservation;
   readonly signal?: AbortSignal | undefined;
   readonly listPermits?: ListPermits | undefined;
+  readonly passPlans?: PassPlans | undefined;
 }
 
 export class ListPermits {
@@ -58,32 +60,47 @@ export class ListPermits {
  */
 export async function* readInPasses<T>(
   read: (pass: StreamPass) => AsyncIterable<T>,
+  scan: ScanKey,
   context: PassContext,
 ): AsyncGenerator<T> {
   const maxStreams = chooseMaxStreams(context);
   const { minStreams } = FAST_PATHS.streamPasses.thresholds;
   const fewStreams = maxStreams && Math.max(minStreams, Math.ceil(maxStreams / PERMITS_PER_PASS));
-  const first: StreamPass = { index: 0, count: 1, maxStreams: fewStreams, isTentative: true };
-  const pending = [{ pass: first, permits: 0 }];
-  for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
-    const { pass, permits } = next;
+  const earlier = maxStreams > 0 ? context.passPlans?.get(scan) : undefined;
+  if (earlier !== undefined) FAST_PATHS.streamPasses.uses++;
+  const passes = [...(earlier ?? [TENTATIVE])];
+  for (let position = 0; position < passes.length; ) {
+    const { index, count, permits } = passes[position]!;
+    const pass: StreamPass =
+      passes[position] === TENTATIVE
+        ? { index, count, maxStreams: fewStreams, isTentative: true }
+        : { index, count, maxStreams: count < MAX_PASSES ? maxStreams : 0 };
     const release = permits > 0 && (await context.listPermits?.acquire(permits, context.signal));
     try {
       yield* read(pass);
+      position++;
     } catch (error) {
       if (!(error instanceof TooManyStreams)) throw error;
       FAST_PATHS.streamPasses.uses++;
-      const fullPasses = (MARGIN * error.streams) / maxStreams;
-      const parts = Math.ceil(fullPasses);
-      const count = pass.count * parts;
-      const part = { count, maxStreams: count < MAX_PASSES ? maxStreams : 0 };
-      const permits = Math.ceil((PERMITS_PER_PASS * fullPasses) / parts);
-      for (let index = pass.index; index < count; index += pass.count)
-        pending.push({ pass: { ...part, index }, permits });
+      passes.splice(position, 1, ...dividePass(pass, (MARGIN * error.streams) / maxStreams));
+      context.passPlans?.set(scan, [...passes]);
     } finally {
       if (release) release();
     }
   }
+}
+
+const TENTATIVE: PlannedPass = { index: 0, count: 1, permits: 0 };
+
+/** `fullPasses` is the size of the pass, in units of the largest one that fits. */
+function dividePass({ index, count }: StreamPass, fullPasses: number): PlannedPass[] {
+  const parts = Math.ceil(fullPasses);
+  const permits = Math.ceil((PERMITS_PER_PASS * fullPasses) / parts);
+  return Array.from({ length: parts }, (_, part) => ({
+    index: index + count * part,
+    count: count * parts,
+    permits,
+  }));
 }
 
 /** Returns 0 if there is no limit. */

@@ -147,7 +147,7 @@ export class SourceScanner implements Scanner {
 
   async aggregate(plan: MetricScan, leaves: readonly LeafRun[], context: ScanContext) {
     const read = (pass: StreamPass) => this.#readPass(plan, leaves, context, pass);
-    for await (const result of readInPasses(read, context))
+    for await (const result of readInPasses(read, { ...plan.scan, kind: "aggregate" }, context))
       await mergeResult(result, leaves, context);
   }
 
