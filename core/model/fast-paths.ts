@@ -57,8 +57,11 @@ export const FAST_PATHS = {
   paneReuse: new FastPath({ manyStreams: 4096, tinyStreamBytes: 2048 }),
   /** Replicas' copies are dropped by their digests, unread. */
   replicaDigests: new FastPath({}),
-  /** Remote ingesters compare their copies by digests, and each scans the streams that it owns. */
-  snapshots: new FastPath({}),
+  /**
+   * Remote ingesters compare their copies by digests, and each scans the streams that it owns. One
+   * that makes so many copies differ may be left out.
+   */
+  snapshots: new FastPath({ maxComparedCopies: 1000 }),
   /** Remote ingesters aggregate their own lines. */
   pushdown: new FastPath({}),
   /** Of so many streams, an ingester describes only those that the querier must look at. */

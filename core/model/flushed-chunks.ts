@@ -4,7 +4,7 @@
  */
 
 import type { ChunkRef } from "./chunk-ref.ts";
-import { Corrupt } from "./errors.ts";
+import { joinRecords } from "./records.ts";
 
 /** Its sizes are 0 if only its key is known. */
 export interface FlushedChunk {
@@ -27,15 +27,15 @@ export class FlushedChunks {
   /** Records are copied and compared as words, because a fingerprint may look like NaN. */
   readonly #words: Int32Array;
 
-  private constructor(length: number) {
-    this.length = length;
-    this.#numbers = new Float64Array(FIELDS * length);
-    this.#fingerprints = new BigUint64Array(this.#numbers.buffer);
-    this.#words = new Int32Array(this.#numbers.buffer);
+  private constructor(buffer: ArrayBuffer) {
+    this.length = buffer.byteLength / FLUSHED_BYTES;
+    this.#numbers = new Float64Array(buffer);
+    this.#fingerprints = new BigUint64Array(buffer);
+    this.#words = new Int32Array(buffer);
   }
 
   static from(chunks: readonly FlushedChunk[]): FlushedChunks {
-    const list = new FlushedChunks(chunks.length);
+    const list = new FlushedChunks(new ArrayBuffer(FLUSHED_BYTES * chunks.length));
     const numbers = list.#numbers;
     let offset = 0;
     for (const { fingerprint, ref } of chunks) {
@@ -51,17 +51,7 @@ export class FlushedChunks {
 
   /** Joins the `bytes` of several lists. Throws Corrupt. */
   static decode(parts: readonly Uint8Array[]): FlushedChunks {
-    const size = parts.reduce((sum, { length }) => sum + length, 0);
-    if (parts.some(({ length }) => length % FLUSHED_BYTES !== 0))
-      throw new Corrupt(`${size} bytes are no list of ${FLUSHED_BYTES}-byte records`);
-    const list = new FlushedChunks(size / FLUSHED_BYTES);
-    const { bytes } = list;
-    let offset = 0;
-    for (const part of parts) {
-      bytes.set(part, offset);
-      offset += part.length;
-    }
-    return list;
+    return new FlushedChunks(joinRecords(parts, FLUSHED_BYTES));
   }
 
   get bytes(): Uint8Array {
@@ -112,7 +102,7 @@ export class FlushedChunks {
   /** Returns the chunks at some ascending positions. */
   select(positions: readonly number[]): FlushedChunks {
     if (positions.length === this.length) return this;
-    const list = new FlushedChunks(positions.length);
+    const list = new FlushedChunks(new ArrayBuffer(FLUSHED_BYTES * positions.length));
     const source = this.#words;
     const target = list.#words;
     for (let index = 0; index < positions.length; index++) {

@@ -17,10 +17,10 @@
  * Requests and responses may be split into several messages, ending with `isLast`. An empty
  * response is a keepalive. A query may list 100,000 streams, so lists are packed into columns.
  */
-import { concatBytes } from "../../lib/compress/concat.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { CopySummaries, type Digest, SUMMARY_BYTES } from "../../model/digests.ts";
 import { Corrupt } from "../../model/errors.ts";
+import { joinRecords } from "../../model/records.ts";
 import type { StreamWindow } from "../../ports/log-source.ts";
 import { STREAM_PASS } from "./logproto.ts";
 import { type MessageInit, type MessageOf, message, repeated } from "./message.ts";
@@ -112,8 +112,7 @@ export type SnapshotRequest = MessageOf<typeof SNAPSHOT_REQUEST>;
 export type SnapshotResponse = MessageOf<typeof SNAPSHOT_RESPONSE>;
 
 export function decodeSummaries(messages: readonly Uint8Array[]): CopySummaries {
-  const size = messages.reduce((sum, { length }) => sum + length, 0);
-  return new CopySummaries(copyRecords(concatBytes(messages, size), SUMMARY_BYTES));
+  return new CopySummaries(joinRecords(messages, SUMMARY_BYTES));
 }
 
 /** What a querier needs to tell whether an owned stream may overlap stored chunks. */
@@ -144,7 +143,7 @@ export function encodeOutlines(outlines: readonly StreamOutline[]): Uint8Array {
 
 export function* decodeOutlines(messages: readonly Uint8Array[]): Generator<StreamOutline> {
   for (const encoded of messages) {
-    const numbers = new Float64Array(copyRecords(encoded, OUTLINE_BYTES));
+    const numbers = new Float64Array(joinRecords([encoded], OUTLINE_BYTES));
     for (let offset = 0; offset < numbers.length; ) {
       yield {
         position: numbers[offset++]!,
@@ -198,8 +197,8 @@ export function encodeStreams(streams: readonly StreamDescription[]): MessageIni
 }
 
 export function decodeStreams(encoded: MessageOf<typeof STREAMS>): StreamDescription[] {
-  const numbers = new Float64Array(copyRecords(encoded.numbers, 8));
-  const hashes = new BigUint64Array(copyRecords(encoded.hashes, 8));
+  const numbers = new Float64Array(joinRecords([encoded.numbers], 8));
+  const hashes = new BigUint64Array(joinRecords([encoded.hashes], 8));
   let offset = 0;
   let chunkCount = 0;
   return encoded.labels.split("\n").map((labels, index) => {
@@ -245,7 +244,7 @@ export function encodeWindows(windows: readonly SizedStreamWindow[]): Uint8Array
 }
 
 export function decodeWindows(encoded: Uint8Array): Required<SizedStreamWindow>[] {
-  const times = new BigInt64Array(copyRecords(encoded, WINDOW_BYTES));
+  const times = new BigInt64Array(joinRecords([encoded], WINDOW_BYTES));
   const words = new Uint32Array(times.buffer);
   const windows = [];
   for (let index = 0; 3 * index < times.length; index++) {
@@ -257,13 +256,6 @@ export function decodeWindows(encoded: Uint8Array): Required<SizedStreamWindow>[
     });
   }
   return windows;
-}
-
-/** Copies the bytes, because a typed array must be aligned. */
-function copyRecords(encoded: Uint8Array, recordBytes: number): ArrayBuffer {
-  if (encoded.length % recordBytes !== 0)
-    throw new Corrupt(`${encoded.length} bytes are no list of ${recordBytes}-byte records`);
-  return new Uint8Array(encoded).buffer;
 }
 
 /** The error of an ingester that has no room for another large snapshot. The querier retries. */

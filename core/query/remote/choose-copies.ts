@@ -6,6 +6,7 @@
 import type { Replication } from "../../cluster/ring/roster.ts";
 import { isMinority } from "../../cluster/ring/roster.ts";
 import type { CopySummaries, CopySummary } from "../../model/digests.ts";
+import { FAST_PATHS } from "../../model/fast-paths.ts";
 import type { RingIdentity } from "../../ports/ring.ts";
 
 export interface MemberSummaries {
@@ -26,8 +27,6 @@ interface DistinctCopy<Listing> extends Copy<Listing> {
   /** The other members that have the same lines. */
   equalMembers?: RingIdentity[];
 }
-
-const MANY_COMPARED_COPIES = 1000;
 
 interface PackedSummaries {
   readonly member: RingIdentity;
@@ -88,7 +87,7 @@ function chooseAmongMany<Listing extends MemberSummaries>(
 ): Copy<Listing>[][] {
   const groups = chooseCopies(listings, gaps, replication);
   const work = countComparedCopies(groups);
-  if (work < MANY_COMPARED_COPIES) return groups;
+  if (work === 0 || work < FAST_PATHS.snapshots.thresholds.maxComparedCopies) return groups;
   const countRows = ({ summaries }: Listing) => summaries.reduce((sum, { rows }) => sum + rows, 0);
   const largest = listings.reduce((a, b) => (countRows(b) > countRows(a) ? b : a));
   const unheard = [...gaps, largest.member];
@@ -108,8 +107,16 @@ function countComparedCopies(groups: readonly (readonly Copy<MemberSummaries>[])
   return count;
 }
 
+/** Whether some stream has a copy in these lists, but not its owner's. */
+export function lacksOwners(lists: readonly CopySummaries[]): boolean {
+  const ownedCount = lists.reduce((sum, list) => sum + list.countOwned(), 0);
+  // This spares long lists the table.
+  return lists.some(({ length }) => length > ownedCount) || new OwnerTable(lists).lacksOwners;
+}
+
 /** The first copy of rank 0 for each token, in a hash table with open addressing. */
 class OwnerTable {
+  lacksOwners = false;
   readonly #lists: readonly CopySummaries[];
   /** For each slot, the index of the owner's list, or -1 if the slot is free. */
   readonly #owners: Int32Array;
@@ -151,6 +158,8 @@ class OwnerTable {
     } else if (list.rank(position) === 0) {
       this.#owners[slot] = index;
       this.#positions[slot] = position;
+    } else {
+      this.lacksOwners = true;
     }
   }
 

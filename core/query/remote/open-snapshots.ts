@@ -9,6 +9,7 @@ import { isUnimplemented } from "../../cluster/rpc/status.ts";
 import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";
 import type { RingIdentity } from "../../ports/ring.ts";
+import { lacksOwners } from "./choose-copies.ts";
 import type { Listing, SnapshotDeps } from "./snapshot.ts";
 import { Snapshot } from "./snapshot.ts";
 
@@ -63,7 +64,10 @@ export class SnapshotOpener {
       opening.set(id, { snapshot, opened });
       return opened;
     });
-    if (opening.size > 0 && lacksOwners([...listings.values()])) {
+    if (
+      opening.size > 0 &&
+      lacksOwners(Array.from(listings.values(), ({ summaries }) => summaries))
+    ) {
       const streams = Math.max(
         ...Array.from(listings.values(), ({ summaries }) => summaries.length),
       );
@@ -94,17 +98,4 @@ export class SnapshotOpener {
       if (untilMs < clock.ticksMs()) this.#slowUntilMs.delete(other);
     this.#slowUntilMs.set(id, clock.ticksMs() + SLOW_FOR_MS);
   }
-}
-
-function lacksOwners(listings: readonly Listing[]): boolean {
-  const lists = listings.map(({ summaries }) => summaries);
-  const ownedCount = lists.reduce((sum, list) => sum + list.countOwned(), 0);
-  // This spares long lists the set.
-  if (lists.some(({ length }) => length > ownedCount)) return true;
-  const owned = new Set<number>();
-  for (const list of lists)
-    for (let at = 0; at < list.length; at++) if (list.rank(at) === 0) owned.add(list.token(at));
-  for (const list of lists)
-    for (let at = 0; at < list.length; at++) if (!owned.has(list.token(at))) return true;
-  return false;
 }

@@ -21,7 +21,7 @@ export async function extendPages(
   { direction, request }: Options,
 ): Promise<Map<Listing, Page>> {
   const pages = await Promise.all(owners.map(({ page }) => page!));
-  const blocks = pages.flatMap((page) => [...page.blocks.values()].flat());
+  const blocks = listBlocks(pages);
   const extend = async (listing: Listing, index: number): Promise<[Listing, Page]> => {
     const page = pages[index]!;
     const limit = page.isShare ? request.limit! - countBefore(blocks, page.end!, direction) : 0;
@@ -39,11 +39,15 @@ export async function extendPages(
 
 /** Whether the pages have the first `limit` lines of their streams. */
 export function reachLimit(pages: readonly Page[], { direction, request }: Options): boolean {
-  const blocks = pages.flatMap((page) => [...page.blocks.values()].flat());
+  const blocks = listBlocks(pages);
   const limit = request.limit || Infinity;
   return pages.every(
     ({ end }) => end === undefined || countBefore(blocks, end, direction) >= limit,
   );
+}
+
+function listBlocks(pages: readonly Page[]): Block[] {
+  return pages.flatMap(({ blocks }) => [...blocks.values()].flat());
 }
 
 function countBefore(blocks: readonly Block[], time: bigint, direction: Direction): number {

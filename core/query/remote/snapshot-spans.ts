@@ -41,12 +41,16 @@ export interface DescribedCopy extends Copy<Listing> {
   intervals: readonly Interval[] | undefined;
 }
 
+/** The memory for choosing and requesting a copy that differs. Its description is reserved later. */
+const DISPUTED_COPY_BYTES = 500;
+
 /** Returns the copies that need another request, with their chunks. */
 export async function describeCopies(
   groups: ChosenCopies<Listing>["others"],
   options: SpanOptions,
 ): Promise<DescribedCopy[]> {
   const { select, clock } = options;
+  select.memory?.reserve(DISPUTED_COPY_BYTES * groups.reduce((sum, { length }) => sum + length, 0));
   const defers = shouldDeferLabels(groups.length, select);
   const describe = async (copy: Copy<Listing>) =>
     toCopy(copy, await copy.listing.snapshot.describe(copy.position), defers, options);

@@ -179,13 +179,16 @@ class Snapshot {
     const { getStatus, uploaded, ingester } = this.#deps;
     const { select, opening, isUnlisted } = this.#scan;
     const owned = this.#owned;
-    const listed = isUnlisted ? owned.filter((position) => this.#hasStoredChunk(position)) : owned;
+    const listed: number[] = [];
+    const unlisted: number[] = [];
+    for (const position of owned)
+      (isUnlisted && !this.#hasStoredChunk(position) ? unlisted : listed).push(position);
     // The owners of the other copies probably describe as large a part.
     const listedFraction = listed.length / Math.max(1, owned.length);
     checkPassSize(Math.floor(listedFraction * this.#copies.streams.length), opening.pass);
     const summaries = splitRecords(this.#copies.summaries.bytes, SUMMARY_BYTES);
     while (summaries.length > 1) yield { summaries: summaries.shift()! };
-    if (describes && isUnlisted) yield* this.#outline();
+    if (describes && isUnlisted) yield* this.#outline(unlisted);
     const status = getStatus?.();
     const flushed = splitRecords(
       (uploaded?.list(select) ?? NO_FLUSHED_CHUNKS).bytes,
@@ -236,12 +239,11 @@ class Snapshot {
     return this.#owned.map((stream) => ({ stream, minTime, maxTime }));
   }
 
-  /** Outlines the owned streams that are not described. */
-  *#outline(): Generator<Response> {
+  *#outline(positions: readonly number[]): Generator<Response> {
     const outlines: StreamOutline[] = [];
-    for (const position of this.#owned) {
+    for (const position of positions) {
       const chunks = this.#copies.getChunks(position);
-      if (chunks.length === 0 || this.#hasStoredChunk(position)) continue;
+      if (chunks.length === 0) continue;
       const { hash32 } = this.#copies.streams[position]!;
       const outline = { position, hash32, minMs: Infinity, maxMs: -Infinity, lineBytes: 0 };
       for (const { span } of chunks) {

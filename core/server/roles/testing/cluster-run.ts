@@ -76,7 +76,9 @@ export async function runCluster(
   // The ruler imports this on demand, which takes real time and would make the first run differ.
   await import("../ruler-evaluator.ts");
   // A run has too few lines for other queriers to get a share, and too few streams to leave any out.
-  configureFastPaths(`spread.minBytes=0${seed % 2 === 0 ? ",unlistedStreams.minStreams=1" : ""}`);
+  const unlisted = seed % 2 === 0 ? ",unlistedStreams.minStreams=1" : "";
+  const lagging = seed % 3 === 0 ? ",snapshots.maxComparedCopies=1" : "";
+  configureFastPaths(`spread.minBytes=0${unlisted}${lagging}`);
   const removeBug = injection?.install?.();
   try {
     return await new ClusterRun(cluster, scenario, bug).run();
