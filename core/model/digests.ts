@@ -48,6 +48,14 @@ export class CopySummaries {
     return new Uint8Array(this.#numbers.buffer, 0, this.#numbers.byteLength);
   }
 
+  /** A shorter list shares the buffer. */
+  withLength(length: number): CopySummaries {
+    if (length <= this.length) return new CopySummaries(this.#numbers.buffer, length);
+    const longer = new CopySummaries(new ArrayBuffer(SUMMARY_BYTES * length));
+    longer.#numbers.set(this.#numbers);
+    return longer;
+  }
+
   set(position: number, { token, rank, rows, a, b }: CopySummary): void {
     let offset = NUMBERS_PER_SUMMARY * position;
     this.#numbers[offset++] = token;

@@ -354,8 +354,8 @@ function addChunk(
     closed: false,
     flushedMs: undefined,
     indexed: false,
+    digests: settings.isReplicated ? new ChunkDigests() : undefined,
   };
-  if (settings.isReplicated) chunk.digests = new ChunkDigests();
   if (full !== undefined) chunk.builder.preallocateFrom(full.builder);
   stream.chunks.push(chunk);
   return chunk;

@@ -23,7 +23,8 @@ export class ChunkDigests implements Digest {
   #cellCount = 0;
   /** The two halves of each cell's own digest. */
   #cells: number[] = [];
-  #snapshot: Digests | undefined;
+  /** Whether a snapshot may refer to the cells. */
+  #areShared = false;
 
   /** Digests the entries of a chunk that was restored from a checkpoint. */
   static async from(builder: UnflushedChunk): Promise<ChunkDigests> {
@@ -41,8 +42,8 @@ export class ChunkDigests implements Digest {
   add(lanes: Uint32Array, hashes: Int32Array, row: number, first = 0): void {
     const timeMs = toMsCeil(lanes[2 * row]!, lanes[2 * row + 1]! | 0);
     this.#rows++;
-    if (this.#snapshot !== undefined) this.#cells = this.#cells.slice();
-    this.#snapshot = undefined;
+    if (this.#areShared) this.#cells = this.#cells.slice();
+    this.#areShared = false;
     let cell = Math.floor(timeMs / this.#widthMs) - this.#firstCell;
     if (cell < 0 || cell >= this.#cellCount) cell = this.#addCell(timeMs);
     const a = hashes[2 * (row - first)]!;
@@ -69,8 +70,8 @@ export class ChunkDigests implements Digest {
 
   /** Returns an immutable copy. It shares the cells until the next row is added. */
   snapshot(): Digests {
-    this.#snapshot ??= new DigestSnapshot(this.#widthMs, this.#firstCell, this.#cells);
-    return this.#snapshot;
+    this.#areShared = true;
+    return new DigestSnapshot(this.#widthMs, this.#firstCell, this.#cells);
   }
 
   get memoryBytes(): number {

@@ -39,9 +39,10 @@ export interface StreamCopies {
 const ALIGNMENT_MS = 1 << 16;
 const STREAMS_PER_STEP = 256;
 const SAMPLED_STREAMS = 512;
-/** The memory of a listed copy, and of the snapshot of one of its chunks besides its span. */
+/** The memory of a copy, of a chunk's snapshot besides its span, and of a stream in or out of range. */
 const COPY_BYTES = SUMMARY_BYTES + 30;
-const SNAPSHOT_BYTES = 100;
+const SNAPSHOT_BYTES = 150;
+const SELECTED_BYTES = 8;
 
 /**
  * The range must consist of whole milliseconds. `admit` gets the estimated number of copies before any
@@ -62,12 +63,12 @@ export async function listCopies(
   const fromMs = Math.floor(firstMs / ALIGNMENT_MS) * ALIGNMENT_MS;
   const endMs = Math.ceil((nsToMsCeil(through) + 1) / ALIGNMENT_MS) * ALIGNMENT_MS;
   const selected = instance === undefined ? [] : selectStreams(instance, select);
-  admit?.(estimateCopies(selected, firstMs, lastMs));
-  select.memory?.reserve(COPY_BYTES * selected.length);
+  const expected = estimateCopies(selected, firstMs, lastMs);
+  admit?.(expected);
+  select.memory?.reserve(SELECTED_BYTES * selected.length + COPY_BYTES * expected);
   const nowMs = ingester.deps.clock.ticksMs();
   const streams: Stream[] = [];
-  const buffer = new ArrayBuffer(SUMMARY_BYTES * selected.length);
-  const summaries = new CopySummaries(buffer);
+  let summaries = new CopySummaries(new ArrayBuffer(SUMMARY_BYTES * expected));
   const snapshots: (readonly ChunkSnapshot[] | undefined)[] = [];
   for (let index = 0; index < selected.length; index++) {
     if (index % STREAMS_PER_STEP === STREAMS_PER_STEP - 1) await pacer.step();
@@ -89,6 +90,11 @@ export async function listCopies(
     if (rows === 0) continue;
     const rank = ownership?.locate(tenant, stream).rank ?? 0;
     const token = getStreamToken(tenant, stream);
+    if (streams.length === summaries.length) {
+      const added = Math.min(selected.length - index, STREAMS_PER_STEP + (streams.length >> 2));
+      select.memory?.reserve(COPY_BYTES * added);
+      summaries = summaries.withLength(streams.length + added);
+    }
     summaries.set(streams.length, { token, rank, a, b, rows: hasDigests ? rows : -1 });
     streams.push(stream);
     snapshots.push(rank === 0 ? takeSnapshot(ingester, stream, select, nowMs) : undefined);
@@ -96,7 +102,7 @@ export async function listCopies(
   if (streams.length > 0) ingester.liveIndex?.noteRemoteQuery(instance!, streams.length);
   return {
     streams,
-    summaries: new CopySummaries(buffer, streams.length),
+    summaries: summaries.withLength(streams.length),
     getChunks: (position) =>
       (snapshots[position] ??= takeSnapshot(ingester, streams[position]!, select)),
   };

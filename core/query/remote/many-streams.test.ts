@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
-import { createLabels } from "../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { takeFastPathUses } from "../../model/fast-paths.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { NS_PER_SECOND } from "../../model/time.ts";
@@ -82,7 +82,7 @@ test("a broad scan waits for the snapshots of another, unless that has stalled",
 test("a scan also waits if its snapshot runs out of memory beside a stalled one", {
   timeout: 120_000,
 }, async () => {
-  const { source, advance } = await setUp(3);
+  const { source, advance } = await setUp(4);
   const stalled = new AbortController();
   const scan = new AbortController();
   const hints = { allowsPushdown: true };
@@ -99,6 +99,37 @@ test("a scan also waits if its snapshot runs out of memory beside a stalled one"
   assert.equal(takeFastPathUses().snapshots, 1);
   assert.equal((await second).length, STREAMS);
   scan.abort();
+});
+
+test("a scan gets every stream of a range that few of them have lines in", {
+  timeout: 120_000,
+}, async () => {
+  const { source, members, streams, advance } = await setUp();
+  const time = NOW + 10n * NS_PER_SECOND;
+  // Evenly spaced samples, which begin with the first stream, find few or none of these.
+  for (const [offset, count] of [
+    [0n, 3],
+    [5n, 700],
+  ] as const) {
+    const from = time + offset * NS_PER_SECOND;
+    const later = streams
+      .filter((_, pod) => pod % Math.floor(STREAMS / count) === 1)
+      .map(({ labels }) => toPushedStream(labels, [{ time: from, line: "next", metadata: [] }]));
+    for (const { ingester } of members) {
+      for (const { labelText } of later)
+        ingester.find(SINGLE_TENANT)!.find(labelText)!.chunks.at(-1)!.closed = true;
+      await ingester.push(SINGLE_TENANT, later);
+    }
+    const scan = new AbortController();
+    const select = { ...SELECT, from, through: from + 1n, signal: scan.signal };
+    const listed = source.streams(select, { allowsPushdown: true });
+    await advance(1000);
+    assert.deepEqual(
+      (await listed).map(({ stream }) => printLabels(stream.labels)).sort(),
+      later.map(({ labelText }) => labelText).sort(),
+    );
+    scan.abort();
+  }
 });
 
 test("sizes come from the ingesters' sums, and a list of all streams is refused", {
