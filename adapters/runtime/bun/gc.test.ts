@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
+import { findNextCollection } from "./gc.ts";
 
 test("watchGarbage() bounds the memory growth of a process that allocates heavily", () => {
   // A separate process excludes other tests' garbage. It retains 20 MB, and grows by 100 MB without
@@ -25,4 +26,20 @@ test("watchLimit() returns fragmented memory although the event loop is never id
   const program = join(import.meta.dirname, "testing/busy-fragmented.ts");
   const { stdout } = spawnSync(process.execPath, [program], { encoding: "utf8", timeout: 30_000 });
   assert.equal(stdout, "kept 1024 buffers\n");
+});
+
+test("a large process collects later than a small one, and more often as it nears its limit", () => {
+  const findMib = (limit: number, baseline: number, mapped = 0) =>
+    findNextCollection({
+      limit: limit << 20,
+      baseline: baseline << 20,
+      mappedBytes: mapped << 20,
+    }) /
+    2 ** 20;
+  assert.equal(findMib(256, 100), 192);
+  assert.equal(findMib(1024, 500), 864);
+  // The kernel drops mapped pages before it kills the process.
+  assert.equal(findMib(1024, 500, 40), 904);
+  assert.equal(findMib(1024, 820), 874);
+  assert.equal(findMib(1024, 950), 982);
 });

@@ -117,16 +117,12 @@ export function watchLimit(
   let baseline = 0;
   /** The resident pages of files, which the kernel drops before it kills a process. */
   let mappedBytes = 0;
-  const freeBytes = Math.max(NEAR_FREE_BYTES, NEAR_FREE_RATIO * limit);
   /** Collects if necessary, and returns the time until the next poll. */
   const check = () => {
     const rss = process.memoryUsage.rss();
     baseline = Math.min(baseline, rss);
     if (rss < limit / 2) return SLOW_POLL_MS;
-    const spareBytes = SPARE_GROWTH_RATIO * (limit - baseline + mappedBytes - MIN_FREE_BYTES);
-    const nearBytes = Math.max(NEAR_RATIO * limit, limit + mappedBytes - freeBytes);
-    if (rss < Math.max(nearBytes, baseline + Math.max(NEAR_GROWTH_RATIO * limit, spareBytes)))
-      return POLL_MS;
+    if (rss < findNextCollection({ limit, baseline, mappedBytes })) return POLL_MS;
     releasePooledBuffers();
     const tookMs = collectBlocking();
     Bun.sleepSync(ALLOCATOR_PAUSE_MS);
@@ -140,6 +136,18 @@ export function watchLimit(
   };
   poll();
   return check;
+}
+
+/** Returns the resident size at which to collect. `baseline` is the least since the last collection. */
+export function findNextCollection({
+  limit,
+  baseline,
+  mappedBytes,
+}: Record<"limit" | "baseline" | "mappedBytes", number>): number {
+  const freeBytes = Math.max(NEAR_FREE_BYTES, NEAR_FREE_RATIO * limit);
+  const spareBytes = SPARE_GROWTH_RATIO * (limit - baseline + mappedBytes - MIN_FREE_BYTES);
+  const nearBytes = Math.max(NEAR_RATIO * limit, limit + mappedBytes - freeBytes);
+  return Math.max(nearBytes, baseline + Math.max(NEAR_GROWTH_RATIO * limit, spareBytes));
 }
 
 /** Repeats until the signal aborts, without keeping the process alive. */
