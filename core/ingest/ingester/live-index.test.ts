@@ -352,6 +352,29 @@ test("many small cuts are merged into few segments", async () => {
   assert.ok((await testbed.runs()).length <= 10);
 });
 
+test("a cut reads the spilled parts of many chunks at once, and each of them once", async (t) => {
+  configureFastPaths("recentRows=off");
+  t.after(() => configureFastPaths(""));
+  const testbed = new Testbed();
+  const streams = 300;
+  for (const time of [START, START + NS_PER_MS]) {
+    for (let app = 0; app < streams; app++)
+      await testbed.push(`app-${app}`, [{ time, line: `line of ${app}`, metadata: [] }]);
+    await testbed.spill();
+  }
+  const read = testbed.disk.read.bind(testbed.disk);
+  let running = 0;
+  let mostRunning = 0;
+  const { mock } = t.mock.method(testbed.disk, "read", (...args: Parameters<typeof read>) => {
+    mostRunning = Math.max(mostRunning, ++running);
+    return read(...args).finally(() => running--);
+  });
+  await testbed.index();
+  assert.equal(mock.callCount(), 2 * streams);
+  assert.ok(mostRunning >= 64 && mostRunning <= 132, `${mostRunning} reads at once`);
+  assert.equal(await testbed.coveredRows(), 2 * streams);
+});
+
 test("a chunk that is larger than a segment continues in the next one", async () => {
   const testbed = new Testbed();
   // The segment fills up in the middle of a millisecond.

@@ -46,11 +46,15 @@ import { chooseMerge, chooseRegrouping, divideCut, isLarge, type Merge } from ".
 import type { RecentRows } from "./recent-rows.ts";
 import type { SegmentStorage } from "./segment-storage.ts";
 import type { MemChunk } from "./stream.ts";
+import { TailReadAhead } from "./tail-read-ahead.ts";
 
 /** A chunk with entries that are not indexed yet, and the record of those that are. */
 export interface UncoveredChunk extends Pick<MemChunk, "builder" | "lastSlice"> {
   readonly coverage: ChunkCoverage;
 }
+
+/** Returns the handles of a chunk's parts, at least from a millisecond on. */
+type ListParts = (fromMs: number) => readonly BlockHandle[];
 
 interface MergeCallbacks {
   /** Called regularly, because a merge may take seconds. */
@@ -106,18 +110,22 @@ export class LiveSegments {
     pacer: Pacer,
     recent: RecentRows | undefined,
   ): Promise<void> {
+    const readMemory = this.#storage.memory.child();
     try {
       let pending = chunks.toSorted((a, b) => bySimilarity(a.coverage, b.coverage));
       for (let pass = 0; pass < MAX_CUT_PASSES && pending.length > 0; pass++) {
+        const readAhead = new TailReadAhead(pending, readMemory);
         for (let index = 0; index < pending.length; index++) {
           const chunk = pending[index]!;
-          if (!recent || !draft.tryAddBuffered(chunk, recent)) await this.#indexTail(chunk, draft);
+          if (!recent || !draft.tryAddBuffered(chunk, recent))
+            await this.#indexTail(chunk, draft, (fromMs) => readAhead.listParts(index, fromMs));
           else if (index % CHUNKS_PER_STEP === 0) await pacer.step();
         }
         await this.#publish(draft);
         pending = pending.filter(({ coverage }) => draft.omitted.delete(coverage));
       }
     } finally {
+      readMemory.close();
       draft.release();
     }
   }
@@ -159,12 +167,16 @@ export class LiveSegments {
     return new SegmentDraft(origin, this.#storage, pacer, this.#offload);
   }
 
-  async #indexTail(chunk: UncoveredChunk, draft: SegmentDraft): Promise<void> {
+  async #indexTail(
+    chunk: UncoveredChunk,
+    draft: SegmentDraft,
+    listParts: ListParts,
+  ): Promise<void> {
     const { coverage } = chunk;
     while (!coverage.isStopped && coverage.hasTail) {
       const wasDraftEmpty = draft.isEmpty;
       const coveredMs = lastCoveredMs(coverage.runs);
-      const omittedMs = await draft.addTail(chunk);
+      const omittedMs = await draft.addTail(chunk, listParts);
       if (omittedMs === undefined) return;
       // Not even one millisecond of this chunk fits into a segment.
       if (wasDraftEmpty && !draft.hasRowBefore(coverage, omittedMs)) coverage.stopIndexing();
@@ -329,12 +341,15 @@ class SegmentDraft {
   }
 
   /** Copies a chunk's tail. If it does not fit, returns the millisecond of the first omitted row. */
-  async addTail({ builder, coverage }: UncoveredChunk): Promise<number | undefined> {
+  async addTail(
+    { builder, coverage }: UncoveredChunk,
+    listParts: ListParts,
+  ): Promise<number | undefined> {
     const { minTime, maxTime } = builder.bounds();
     const from = coverage.runs.length === 0 ? minTime : startOfMs(coverage.tailStartMs);
     const lease = new BufferLease();
     try {
-      const handles = (builder.parts?.handles(nsToMsCeil(from)) ?? [])
+      const handles = listParts(nsToMsCeil(from))
         .concat(builder.bufferedHandles(lease))
         .filter((handle) => handle.maxTime >= from);
       coverage.beginIndexing(maxTime);
