@@ -79,6 +79,26 @@ test("a broad scan waits for the snapshots of another, unless that has stalled",
   for (const scan of scans) scan.abort();
 });
 
+test("a scan that waits for another of its querier seldom asks, and follows at once", {
+  timeout: 120_000,
+}, async (t) => {
+  const { source, members, advance } = await setUp();
+  const scans = [new AbortController(), new AbortController()];
+  const start = ({ signal }: AbortController) =>
+    source.streams({ ...SELECT, signal }, { allowsPushdown: true });
+  await Promise.all([start(scans[0]!), advance(1000)]);
+  const { mock } = t.mock.method(members[0]!.ingester.find(SINGLE_TENANT)!.index, "list");
+  let listed = 0;
+  void start(scans[1]!).then(({ length }) => (listed = length));
+  await advance(14_000);
+  assert.ok(mock.callCount() <= 6, `${mock.callCount()} attempts`);
+  assert.equal(listed, 0);
+  scans[0]!.abort();
+  await advance(600);
+  assert.equal(listed, STREAMS);
+  scans[1]!.abort();
+});
+
 test("a scan also waits if its snapshot runs out of memory beside a stalled one", {
   timeout: 120_000,
 }, async () => {

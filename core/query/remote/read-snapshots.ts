@@ -6,7 +6,9 @@
  */
 
 import { backoffMs } from "../../lib/concurrency/backoff.ts";
+import { ChangeNotifier } from "../../lib/concurrency/change-notifier.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
+import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import {
   Corrupt,
   MemoryExhausted,
@@ -38,6 +40,8 @@ const WINDOW_FRACTION = 1 / 8;
 const MAX_WINDOW_BYTES = 256 << 10;
 /** Each retry makes the other ingesters begin a listing in vain. */
 const BUSY_BACKOFF = { minMs: 200, maxMs: 1000 };
+/** The same while a snapshot of this querier may be in the way, whose end is a better cue. */
+const MAX_OWN_WAIT_MS = 3000;
 const BUSY = Symbol("busy");
 
 export class SnapshotReader {
@@ -46,6 +50,10 @@ export class SnapshotReader {
   readonly #opener = new SnapshotOpener();
   /** Scans that a busy ingester has refused retry one at a time, in the order of their arrival. */
   readonly #retryLock = new Semaphore(1);
+  /** The number of scans that are using their snapshots, and of those that have ended. */
+  #openCount = 0;
+  #endedCount = 0;
+  readonly #ended = new ChangeNotifier();
 
   constructor(reads: CompleteReads, deps: CompleteReadsDeps) {
     this.#reads = reads;
@@ -65,11 +73,27 @@ export class SnapshotReader {
     if (first !== BUSY) return first;
     return await this.#retryLock.run(async () => {
       for (let refusals = 1; ; refusals++) {
+        const endedBefore = this.#endedCount;
         const result = await this.#attempt(read, signal);
         if (result !== BUSY) return result;
-        await read.clock.sleep(backoffMs(BUSY_BACKOFF, refusals), signal);
+        if (this.#openCount > 0 && this.#endedCount === endedBefore) {
+          const timeout = { clock: read.clock, ms: MAX_OWN_WAIT_MS, signal };
+          await waitAtMost(timeout, this.#ended.next(signal));
+          // The ingesters need a moment to notice.
+          await read.clock.sleep(BUSY_BACKOFF.minMs, signal);
+        } else await read.clock.sleep(backoffMs(BUSY_BACKOFF, refusals), signal);
       }
     }, signal);
+  }
+
+  #track(lease: AbortSignal): void {
+    if (lease.aborted) return;
+    this.#openCount++;
+    lease.addEventListener("abort", () => {
+      this.#openCount--;
+      this.#endedCount++;
+      this.#ended.notify();
+    });
   }
 
   async #attempt(
@@ -96,7 +120,9 @@ export class SnapshotReader {
     }
     // The other ingesters' snapshots cost far less than the plain way.
     if (hasLostIngester && !isRepeated) return await this.#attempt(read, signal, true);
-    if (result !== undefined) FAST_PATHS.snapshots.uses++;
+    if (result === undefined) return undefined;
+    FAST_PATHS.snapshots.uses++;
+    this.#track(lease.signal);
     return result;
   }
 
