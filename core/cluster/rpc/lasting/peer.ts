@@ -25,8 +25,11 @@ export interface LastingPeerDeps {
   readonly compresses: boolean;
 }
 
-/** A querier runs 16 queries at once by default, and each may have two calls open. */
-const MAX_IDLE_STREAMS = 32;
+/**
+ * After a pause of the peer, a push of every agent is in flight, and a stream costs several calls to
+ * open. The default limit of a connection is 100.
+ */
+const MAX_IDLE_STREAMS = 64;
 /** A stream that takes longer to open is probably waiting for the server's limit on streams. */
 const STALLED_OPENING_MS = 250;
 /** The time until the next probe, after a peer was unreachable or lacked lasting streams. */
