@@ -32,6 +32,7 @@ const SCRAPE_PAUSE_MS_PER_STREAM = 0.05;
 const PROGRESS_INTERVAL_MS = 15_000;
 /** VictoriaLogs shows a line up to a second after it has acknowledged it. */
 const SETTLE_MS = 2000;
+const IDLE_CPU_FRACTION = 1 / 8;
 
 export interface ProductionOptions extends Omit<FleetSize, "podSeconds"> {
   readonly minutes: number;
@@ -151,8 +152,18 @@ class ProductionRun {
     const restarted = await this.#time(() => restart(processes.has("all") ? "all" : "ingester-0"));
     this.rows["restart after a kill, s"] = restarted.ms / 1000;
     await this.#countLines("ledger after the kill, ms");
+    this.#report("waiting for the work that the restart has left");
+    this.rows["busy after that, s"] = (await this.#time(() => this.#waitUntilSettled())).ms / 1000;
     await this.#flushUnderDashboard();
     await this.#countLines("ledger after the flush, ms");
+  }
+
+  /** An ingester rebuilds its index in memory after it is ready. */
+  #waitUntilSettled(): Promise<void> {
+    return waitUntil("the servers are idle", async () => {
+      const { ms, cpuMs } = await this.#time(() => Bun.sleep(SETTLE_MS));
+      return Math.max(...cpuMs.values()) < IDLE_CPU_FRACTION * ms;
+    });
   }
 
   async #flushUnderDashboard(): Promise<void> {
