@@ -75,6 +75,8 @@ export class StoredLines {
           fingerprint: equal.fingerprint,
           ref: equal.ref,
         };
+        // Most requests of a flush are these. Each response would start the next, past the scheduler.
+        await pacer.step();
         if (await this.#deps.buckets.isMissing(location)) continue;
         chunk.storedAs = equal.ref;
       } else {
