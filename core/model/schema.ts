@@ -52,7 +52,7 @@ export function periodAt(schema: Schema, timeMs: number): SchemaPeriod | undefin
 }
 
 /** Returns the periods that overlap an inclusive time range, oldest first. */
-export function periodsWithin(
+function periodsWithin(
   schema: Schema,
   { fromMs, throughMs }: { readonly fromMs: number; readonly throughMs: number },
 ): SchemaPeriod[] {

@@ -26,13 +26,13 @@ import type { Meter } from "../../ports/meter.ts";
 import type { OffloadGroupTask } from "../../storage/segment/memory-group-task.ts";
 import { ChunkCoverage, countCoveredRows, WEEK_MS } from "./chunk-coverage.ts";
 import type { Instance } from "./instance.ts";
-import { LiveSegments, type UncoveredChunk } from "./live-segments.ts";
+import { LiveSegments } from "./live-segments.ts";
 import type { AppendedBatch } from "./push.ts";
 import { RecentRows } from "./recent-rows.ts";
 import { SegmentStorage } from "./segment-storage.ts";
 import type { IngesterSettings } from "./settings.ts";
 import type { SpillFiles } from "./spill-files.ts";
-import type { MemChunk, Stream } from "./stream.ts";
+import type { MemChunk, Stream, UncoveredChunk } from "./stream.ts";
 
 /** How often `LiveIndex.update` should be called. */
 export const LIVE_INDEX_PERIOD_MS = 1000;

@@ -45,13 +45,8 @@ import { readMerged } from "./chunk-span.ts";
 import { chooseMerge, chooseRegrouping, divideCut, isLarge, type Merge } from "./merge-policy.ts";
 import type { RecentRows } from "./recent-rows.ts";
 import type { SegmentStorage } from "./segment-storage.ts";
-import type { MemChunk } from "./stream.ts";
+import type { UncoveredChunk } from "./stream.ts";
 import { TailReadAhead } from "./tail-read-ahead.ts";
-
-/** A chunk with entries that are not indexed yet, and the record of those that are. */
-export interface UncoveredChunk extends Pick<MemChunk, "builder" | "lastSlice"> {
-  readonly coverage: ChunkCoverage;
-}
 
 /** Returns the handles of a chunk's parts, at least from a millisecond on. */
 type ListParts = (fromMs: number) => readonly BlockHandle[];

@@ -162,3 +162,8 @@ export interface MemChunk {
   /** If other replicas have stored only some of its lines, this chunk has the others. */
   rest?: MemChunk;
 }
+
+/** A chunk with entries that are not indexed yet, and the record of those that are. */
+export interface UncoveredChunk extends Pick<MemChunk, "builder" | "lastSlice"> {
+  readonly coverage: ChunkCoverage;
+}

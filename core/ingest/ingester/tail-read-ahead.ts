@@ -6,7 +6,7 @@
 import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import type { PartList } from "../../storage/chunk/chunk-part.ts";
-import type { UncoveredChunk } from "./live-segments.ts";
+import type { UncoveredChunk } from "./stream.ts";
 
 const MAX_READS = 128;
 const MAX_BYTES = 1 << 20;
