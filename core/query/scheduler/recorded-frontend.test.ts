@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { RECORDED_VERSIONS, recordedCalls } from "../../../fixtures/grpc/calls.ts";
 import { testServices } from "../../../fixtures/http/fakes.ts";
 import { FRONTEND, HTTP } from "../../cluster/rpc/methods.ts";
-import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { serveHttpOverGrpc } from "../../server/grpc/http-service.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../../server/http/services.ts";
@@ -18,6 +18,14 @@ import type { HttpResponseMessage } from "../frontend/http-messages.ts";
 import { parseQuerierResponse } from "../frontend/parse-response.ts";
 import { QuerierApi } from "../frontend/querier-api.ts";
 import { createFrontend } from "../frontend/service.ts";
+
+/** A new frontend sends this query first, to find out what its queriers support. */
+const PROBE_QUERY = "vector(0)";
+const PROBE_RESULT = { resultType: "vector", result: [{ metric: {}, value: [0, "0"] }] };
+const PROBE_RESPONSE = {
+  code: 200,
+  body: utf8(JSON.stringify({ status: "success", data: PROBE_RESULT })),
+};
 
 const parseBody = ({ body }: HttpResponseMessage) => JSON.parse(fromUtf8(body));
 
@@ -49,8 +57,11 @@ for (const version of RECORDED_VERSIONS) {
       const requestBytes = messages[0]!.bytes;
       const recorded = HTTP.handle.response.decode(messages[1]!.bytes);
       const form = new URLSearchParams(fromUtf8(HTTP.handle.request.decode(requestBytes).body));
+      const queries: (string | null)[] = [];
       const sendRequest = async (tenant: string, { url = "" }) => {
         const params = new URL(url, "http://querier").searchParams;
+        queries.push(params.get("query"));
+        if (params.get("query") === PROBE_QUERY) return { ...recorded, ...PROBE_RESPONSE };
         assert.deepEqual(
           // Dropping six digits converts nanoseconds to milliseconds.
           [tenant, params.get("query"), Number(params.get("time")!.slice(0, -6))],
@@ -76,6 +87,7 @@ for (const version of RECORDED_VERSIONS) {
       const ours = HTTP.handle.response.decode(
         await peer.unary(HTTP.handle.path, requestBytes, { metadata }),
       );
+      assert.deepEqual(queries, [PROBE_QUERY, form.get("query")]);
       assert.equal(ours.code, recorded.code);
       if (ours.code === 200)
         assert.deepEqual(parseBody(ours).data.result, parseBody(recorded).data.result);
