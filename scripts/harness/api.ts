@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 
 export interface PushStream {
   readonly stream: object;
-  readonly values: readonly (readonly string[])[];
+  readonly values: readonly (readonly (string | object)[])[];
 }
 
 /** A stream of a log query, or a series of a range or an instant query. */
