@@ -20,6 +20,11 @@ export interface FlushPolicyDeps {
 export interface DueStream {
   readonly instance: Instance;
   readonly stream: Stream;
+  /**
+   * The stream's chunks when a forced flush of replicas began. A replica that reaches the stream
+   * after another has closed them would otherwise upload their successors too.
+   */
+  readonly forcedChunks?: readonly MemChunk[] | undefined;
 }
 
 /** Returns why a chunk should be flushed now, or undefined. */
@@ -57,16 +62,20 @@ export async function findStreamsToFlush(
 ): Promise<DueStream[]> {
   const due: (DueStream & { sinceMs: number })[] = [];
   const nowMs = deps.clock.ticksMs();
+  const isShared = force && deps.settings.isReplicated;
   let visited = 0;
   for (const instance of instances) {
     for (const stream of instance.streams()) {
       if (stream.chunks.length === 0) onEmptyStream({ instance, stream });
       const chunk = stream.chunks.find((candidate) => flushReason(deps, candidate, force, nowMs));
-      if (chunk !== undefined) due.push({ instance, stream, sinceMs: chunk.lastUpdatedMs });
+      if (chunk !== undefined) {
+        const forcedChunks = isShared ? stream.chunks.slice() : undefined;
+        due.push({ instance, stream, forcedChunks, sinceMs: chunk.lastUpdatedMs });
+      }
       if (++visited % STREAMS_PER_STEP === 0) await pacer.step();
     }
   }
-  return force && deps.settings.isReplicated
+  return isShared
     ? due.sort((a, b) => a.stream.hash32 - b.stream.hash32)
     : due.sort((a, b) => a.sinceMs - b.sinceMs);
 }

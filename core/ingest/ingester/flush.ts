@@ -280,10 +280,12 @@ export class Flusher {
   ): Promise<DueChunks[] | undefined> {
     if (this.sharing === undefined) return undefined;
     const nowMs = this.#deps.clock.ticksMs();
-    const all = streams.map(({ instance, stream }) => {
-      const chunks = stream.chunks.filter((chunk) => flushReason(this.#deps, chunk, force));
+    const all = streams.map(({ instance, stream, forcedChunks = stream.chunks }) => {
+      const getReason = (chunk: MemChunk) =>
+        flushReason(this.#deps, chunk, force && forcedChunks.includes(chunk));
+      const chunks = stream.chunks.filter(getReason);
       for (const chunk of chunks) {
-        chunk.closeReason = flushReason(this.#deps, chunk, force);
+        chunk.closeReason = getReason(chunk);
         chunk.closed = true;
         if (isUrgent) chunk.urgentSinceMs ??= nowMs;
       }

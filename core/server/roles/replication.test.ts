@@ -78,6 +78,31 @@ test("during a long flush, a replica adopts chunks before their owner has releas
   await pods.assertFinds("forward");
 });
 
+test("a replica that lags in a flush leaves open the chunks that began after the request", async () => {
+  const pods = new Pods();
+  const objects = new MemoryObjectStore();
+  for (const member of pods.members) member.ownStore = objects;
+  await pods.start();
+  await pods.push(60, (line) => line);
+  const put = objects.put.bind(objects);
+  objects.put = async (key, ...rest) => {
+    if (key.startsWith(`${SINGLE_TENANT}/`)) await pods.cluster.clock.sleep(2000);
+    return await put(key, ...rest);
+  };
+  const ingesters = pods.members.map(({ running }) => running!.server.ingester!);
+  Object.assign(ingesters[0]!.ingester.deps.settings, { flushBatchStreams: 1 });
+  const flushed = Promise.all(ingesters.map(({ lifecycle }) => lifecycle.flusher.flush()));
+  // The other replicas have closed all chunks by now.
+  await pods.wait(1000);
+  await pods.push(60, (line) => line % 60);
+  await pods.run(flushed);
+  assert.deepEqual(await pods.listStored(), Array(60).fill(1));
+  await pods.flush();
+  assert.deepEqual(await pods.listStored(), Array(120).fill(1));
+  await pods.replaceAll();
+  await pods.assertFinds("forward");
+});
+
 test("a replica stores the lines of an owner that cannot", async () => {
   for (const fault of ["failsUploads", "isPartitioned"] as const) {
     const pods = await new Pods().start();
