@@ -24,6 +24,8 @@ const LINE_BYTES = 500;
 const METADATA_VALUES = 3;
 /** A spill needs about 10 rounds. */
 const MAX_ROUNDS = 100;
+/** Without a limit on memory, only the chunks of quiet streams are spilled. */
+const ROUND_PAUSE_MS = 1000;
 const SETTINGS = {
   ingester: { wal: { checkpoint_duration: "10s" } },
   // A key that only Loki 3 has gives lokits its defaults, so that all programs add the same labels.
@@ -86,6 +88,7 @@ class Client {
     for (let round = 0; !((await readSpilled()) > 0); round++) {
       assert.ok(round < MAX_ROUNDS, "no chunk was spilled");
       await this.#pushRound();
+      await Bun.sleep(ROUND_PAUSE_MS);
     }
   }
 
