@@ -8,6 +8,7 @@ import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { until } from "../../adapters/runtime/bun/testing/until.ts";
 import type { Program, TestCluster } from "../../cmd/testing/cluster.ts";
+import { parseCheckpoint, parseSegmentNames } from "../../core/storage/wal/layout.ts";
 import { Loki } from "../bench/fleet/subjects.ts";
 import { expectOk, type PushStream, push, readGauge, runQuery } from "../harness/api.ts";
 import { openCheckout } from "../harness/checkout.ts";
@@ -95,10 +96,12 @@ class Client {
   /** Leaves lines both in a checkpoint and in the segments after it. */
   async pushAroundCheckpoint(): Promise<void> {
     await this.#pushRound();
-    const lastSegment = this.#findHighestNumber(/^(\d+)$/);
-    await until(
-      "a checkpoint has the pushed lines",
-      () => this.#findHighestNumber(/^checkpoint\.(\d+)$/) >= lastSegment,
+    const segments = parseSegmentNames(readdirSync(this.#walFolder));
+    const lastSegment = Math.max(...segments.map(({ index }) => index));
+    await until("a checkpoint has the pushed lines", () =>
+      readdirSync(this.#walFolder)
+        .map(parseCheckpoint)
+        .some((found) => found !== undefined && !found.partial && found.index >= lastSegment),
     );
     await this.#pushRound();
   }
@@ -138,11 +141,6 @@ class Client {
       // Repeating the very last push would hide the loss of the WAL's last record.
       if (group === 0) this.#repeatedPush = streams;
     }
-  }
-
-  #findHighestNumber(pattern: RegExp): number {
-    const names = readdirSync(this.#walFolder);
-    return Math.max(...names.map((name) => Number(pattern.exec(name)?.[1] ?? -1)));
   }
 }
 
