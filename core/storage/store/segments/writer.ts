@@ -197,9 +197,13 @@ export class SegmentWriter {
     }
   }
 
-  /** Chunks may stay buffered for minutes, so they leave most of the memory to builds and queries. */
+  /**
+   * Chunks may stay buffered for minutes, so they leave most of the memory to builds and queries. Some
+   * are buffered even when those have all of it, since each small chunk would cost another request.
+   */
   #maxBufferedBytes(): number {
-    return Math.min(BUFFER_BYTES, this.#buffer.limitBytes / 4);
+    const { limitBytes, holder } = this.#buffer;
+    return Math.min(BUFFER_BYTES, Math.max(limitBytes / 4, holder.maxBytes / 8));
   }
 
   #adjustPending(chunks: number, bytes: number): void {
