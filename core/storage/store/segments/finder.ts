@@ -43,6 +43,7 @@ interface Day {
   readonly summaries: Candidate[];
   /** Whether this query has no reason to list the day again. */
   isFinal: boolean;
+  lastUsed?: Segment;
 }
 
 export class SegmentFinder {
@@ -70,6 +71,9 @@ export class SegmentFinder {
     const number = Math.floor(throughMs / DAY_MS);
     const day = this.#getDay(number);
     if (day === undefined) return undefined;
+    // The chunks of one index file are mostly in one segment.
+    const lastPosition = day.lastUsed?.findPosition(fingerprint, ref) ?? -1;
+    if (lastPosition >= 0) return day.lastUsed!.locateRun(lastPosition, refs, first, end);
     let unopened: Candidate[] | undefined;
     for (let index = 0; index < day.segments.length; index++) {
       const candidate = day.segments[index]!;
@@ -78,8 +82,9 @@ export class SegmentFinder {
       if (segment === undefined) (unopened ??= []).push(candidate);
       const position = segment?.findPosition(fingerprint, ref) ?? -1;
       // The segment is used only if no newer one, which would have replaced it, may have the chunk.
-      if (position >= 0 && unopened === undefined)
-        return segment!.locateRun(position, refs, first, end);
+      if (position < 0 || unopened !== undefined) continue;
+      day.lastUsed = segment!;
+      return segment!.locateRun(position, refs, first, end);
     }
     for (const candidate of unopened ?? []) this.#wantedFiles.add(candidate);
     if (unopened === undefined && !day.isFinal) this.#refresh(number, day);
