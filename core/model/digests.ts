@@ -67,8 +67,15 @@ export class CopySummaries {
 
   at(position: number): CopySummary {
     const offset = NUMBERS_PER_SUMMARY * position;
-    const [token = 0, rank = 0, rows = 0, a = 0, b = 0] = this.#numbers.subarray(offset);
-    return { token, rank, rows, a, b };
+    const a = this.#numbers[offset + 3]!;
+    const b = this.#numbers[offset + 4]!;
+    return {
+      token: this.token(position),
+      rank: this.rank(position),
+      rows: this.rows(position),
+      a,
+      b,
+    };
   }
 
   token(position: number): number {

@@ -49,13 +49,7 @@ export function confirmCopies<Listing extends PackedSummaries>(
   const owners = new OwnerTable(listings.map(({ summaries }) => summaries));
   const confirmed = new Map<Listing, number[]>();
   const disputed = listings.map((listing, index) => {
-    const own: number[] = [];
-    const positions: number[] = [];
-    for (let position = 0; position < listing.summaries.length; position++) {
-      const status = owners.classify(index, position);
-      if (status === "owner") own.push(position);
-      else if (status === "disputed") positions.push(position);
-    }
+    const { own, disputed: positions } = owners.classify(index);
     confirmed.set(listing, own);
     const summaries = positions.map((position) => listing.summaries.at(position));
     return { member: listing.member, summaries, listing, positions };
@@ -114,62 +108,77 @@ export function lacksOwners(lists: readonly CopySummaries[]): boolean {
   return lists.some(({ length }) => length > ownedCount) || new OwnerTable(lists).lacksOwners;
 }
 
+/** The numbers of a slot. `list` is the index of the owner's list plus one, or 0 if the slot is free. */
+const SLOT = { token: 0, list: 1, position: 2, isDisputed: 3 } as const;
+const SLOT_SIZE = 4;
+
 /** The first copy of rank 0 for each token, in a hash table with open addressing. */
 class OwnerTable {
   lacksOwners = false;
   readonly #lists: readonly CopySummaries[];
-  /** For each slot, the index of the owner's list, or -1 if the slot is free. */
-  readonly #owners: Int32Array;
-  readonly #positions: Int32Array;
-  readonly #isDisputed: Uint8Array;
+  readonly #slots: Int32Array;
+  /** For each list, the slot of each copy's token. */
+  readonly #slotsOfCopies: readonly Int32Array[];
   readonly #shift: number;
 
   constructor(lists: readonly CopySummaries[]) {
     const bits = Math.ceil(Math.log2(lists.reduce((sum, list) => sum + 2 * list.countOwned(), 2)));
     this.#lists = lists;
-    this.#owners = new Int32Array(2 ** bits).fill(-1);
-    this.#positions = new Int32Array(2 ** bits);
-    this.#isDisputed = new Uint8Array(2 ** bits);
+    this.#slots = new Int32Array(SLOT_SIZE * 2 ** bits);
+    this.#slotsOfCopies = lists.map(({ length }) => new Int32Array(length));
     this.#shift = 32 - bits;
-    lists.forEach((list, index) => {
-      for (let position = 0; position < list.length; position++)
-        if (list.rank(position) === 0) this.#add(index, position);
-    });
-    lists.forEach((list, index) => {
-      for (let position = 0; position < list.length; position++)
-        if (list.rank(position) > 0) this.#add(index, position);
-    });
+    for (const index of lists.keys()) this.#addAll(index, true);
+    for (const index of lists.keys()) this.#addAll(index, false);
   }
 
-  /** A stream without an owner counts as disputed. */
-  classify(index: number, position: number): "owner" | "equal" | "disputed" {
-    const slot = this.#find(this.#lists[index]!.token(position));
-    if (this.#owners[slot]! < 0 || this.#isDisputed[slot] === 1) return "disputed";
-    return this.#owners[slot] === index && this.#positions[slot] === position ? "owner" : "equal";
+  /**
+   * Returns the positions of a list's owned copies that all others equal, and those of its disputed
+   * copies. A stream without an owner counts as disputed.
+   */
+  classify(index: number): { own: number[]; disputed: number[] } {
+    const slots = this.#slots;
+    const slotsOfCopies = this.#slotsOfCopies[index]!;
+    const own: number[] = [];
+    const disputed: number[] = [];
+    for (let position = 0; position < slotsOfCopies.length; position++) {
+      const slot = slotsOfCopies[position]!;
+      const list = slots[slot + SLOT.list]!;
+      if (list === 0 || slots[slot + SLOT.isDisputed] === 1) disputed.push(position);
+      else if (list === index + 1 && slots[slot + SLOT.position] === position) own.push(position);
+    }
+    return { own, disputed };
   }
 
-  #add(index: number, position: number): void {
+  #addAll(index: number, areOwned: boolean): void {
     const list = this.#lists[index]!;
-    const slot = this.#find(list.token(position));
-    const owner = this.#owners[slot]!;
-    if (owner >= 0) {
-      if (!list.hasEqualDigest(position, this.#lists[owner]!, this.#positions[slot]!))
-        this.#isDisputed[slot] = 1;
-    } else if (list.rank(position) === 0) {
-      this.#owners[slot] = index;
-      this.#positions[slot] = position;
-    } else {
-      this.lacksOwners = true;
+    const slots = this.#slots;
+    const slotsOfCopies = this.#slotsOfCopies[index]!;
+    for (let position = 0; position < list.length; position++) {
+      if ((list.rank(position) === 0) !== areOwned) continue;
+      const slot = this.#find(list.token(position));
+      slotsOfCopies[position] = slot;
+      const owner = slots[slot + SLOT.list]! - 1;
+      if (owner >= 0) {
+        if (!list.hasEqualDigest(position, this.#lists[owner]!, slots[slot + SLOT.position]!))
+          slots[slot + SLOT.isDisputed] = 1;
+      } else if (areOwned) {
+        slots[slot + SLOT.token] = list.token(position);
+        slots[slot + SLOT.list] = index + 1;
+        slots[slot + SLOT.position] = position;
+      } else {
+        this.lacksOwners = true;
+      }
     }
   }
 
   /** Returns the slot of a token, or the free one where it belongs. */
   #find(token: number): number {
-    const mask = this.#owners.length - 1;
-    for (let slot = Math.imul(token, 0x9e3779b1) >>> this.#shift; ; slot = (slot + 1) & mask) {
-      const owner = this.#owners[slot]!;
-      if (owner < 0 || this.#lists[owner]!.token(this.#positions[slot]!) === token) return slot;
-    }
+    const slots = this.#slots;
+    const mask = slots.length - 1;
+    let slot = (SLOT_SIZE * (Math.imul(token, 0x9e3779b1) >>> this.#shift)) & mask;
+    while (slots[slot + SLOT.list] !== 0 && slots[slot + SLOT.token] !== token)
+      slot = (slot + SLOT_SIZE) & mask;
+    return slot;
   }
 }
 
