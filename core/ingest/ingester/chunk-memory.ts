@@ -61,6 +61,8 @@ const PUSH_WAIT_MS = 3000;
 const RECLAIM_PERIOD_MS = 30_000;
 /** Routine measurements are this far apart for each stream beyond the first few thousand. */
 const MEASURE_INTERVAL_MS_PER_STREAM = 0.3;
+/** Looking for unused files visits every part without a pause. */
+const MEASUREMENTS_PER_RECLAIM = 4;
 const FEW_STREAMS = 5000;
 const STREAMS_PER_STEP = 256;
 
@@ -282,7 +284,11 @@ export class ChunkMemory {
     const { clock, instances } = this.#deps;
     if (this.#mustRewriteFiles) this.#partFiles?.rewriteAll();
     this.#mustRewriteFiles = false;
-    this.#nextReclaimMs = clock.ticksMs() + RECLAIM_PERIOD_MS;
+    const periodMs = Math.max(
+      RECLAIM_PERIOD_MS,
+      MEASUREMENTS_PER_RECLAIM * this.#measureIntervalMs,
+    );
+    this.#nextReclaimMs = clock.ticksMs() + periodMs;
     if (await this.#partFiles?.reclaim(instances, pacer)) this.#nextReclaimMs = 0;
   }
 

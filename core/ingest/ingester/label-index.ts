@@ -60,7 +60,7 @@ const MIN_CANDIDATES_PER_VALUE = 4;
 export class LabelIndex<T extends { readonly labels: Labels }> {
   readonly #all = new Set<T>();
   /** Postings by label name, then value. A single item stands for itself. */
-  readonly #byName = new Map<string, Map<string, T | Postings<T>>>();
+  readonly #byName = new Map<string, Map<string, T | Postings<T>> & { readonly name: string }>();
   /** Caches each name's sorted values until it gains or loses one. */
   readonly #sorted = new Map<string, readonly (readonly [string, Iterable<T>])[]>();
 
@@ -72,12 +72,14 @@ export class LabelIndex<T extends { readonly labels: Labels }> {
     return this.#all;
   }
 
-  /** Returns equal labels that share their pairs with the items that are in the index. */
+  /** Returns equal labels that share their pairs, or else their names, with the items in the index. */
   intern(labels: Labels): Labels {
-    return labels.map((label) => {
-      const entry = this.#byName.get(label[0])?.get(label[1]);
+    return labels.map(([name, value]) => {
+      const values = this.#byName.get(name);
+      const entry = values?.get(value);
       const item = entry instanceof Postings ? entry.sample : entry;
-      return item?.labels.find((other) => other[0] === label[0] && other[1] === label[1]) ?? label;
+      const shared = item?.labels.find((other) => other[0] === name && other[1] === value);
+      return shared ?? [values?.name ?? name, value];
     });
   }
 
@@ -86,7 +88,8 @@ export class LabelIndex<T extends { readonly labels: Labels }> {
     this.#all.add(item);
     for (const [name, value] of item.labels) {
       let values = this.#byName.get(name);
-      if (values === undefined) this.#byName.set(name, (values = new Map()));
+      if (values === undefined)
+        this.#byName.set(name, (values = Object.assign(new Map(), { name })));
       const entry = values.get(value);
       if (entry instanceof Postings) {
         entry.add(item);
