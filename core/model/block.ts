@@ -86,7 +86,12 @@ export interface StreamId {
   readonly hash32?: number;
   /** Set if the stream outlives queries, and its labels already count against the memory budget. */
   readonly ownsLabels?: boolean;
-  /** Set if `labels` is parsed from this canonical text on first use. The stream has no other data. */
+  /**
+   * Set if `labels` is decoded on first use, and the stream belongs to one query. Returns at least the
+   * labels with these names, which may be much cheaper.
+   */
+  pickLabels?(names: ReadonlySet<string>): Labels;
+  /** Set if `labels` is parsed from this canonical text. */
   readonly deferredText?: string;
 }
 

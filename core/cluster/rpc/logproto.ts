@@ -218,6 +218,13 @@ export const STREAM_PASS = message({
   isTentative: [4, bool],
 });
 
+const BY_STREAM = message({
+  totals: [1, bool],
+  pass: [2, STREAM_PASS],
+  /** From this many streams on, the response may have a `labelTable`. 0 is never. */
+  minTableStreams: [3, uint],
+});
+
 export const CHUNK_REFS_REQUEST = message({
   from: [1, int],
   through: [2, int],
@@ -228,7 +235,7 @@ export const CHUNK_REFS_REQUEST = message({
    * A lokits extension that other gateways ignore: requests `streams`, or `volumes` with `totals`,
    * in place of `refs`.
    */
-  byStream: [1000, message({ totals: [1, bool], pass: [2, STREAM_PASS] })],
+  byStream: [1000, BY_STREAM],
 });
 
 const STREAM_TOTALS = message({
@@ -244,6 +251,8 @@ export const STREAM_CHUNKS = message({
   table: [2, bytes],
   /** In place of the streams, if they are more than the request's pass allows: their number. */
   tooManyStreams: [3, uint],
+  /** In place of `labels`; see core/lib/labels/label-table.ts. */
+  labelTable: [4, message({ names: [1, repeated(string)], pairs: [2, bytes], lists: [3, bytes] })],
 });
 
 export const CHUNK_REFS_RESPONSE = message({

@@ -8,6 +8,8 @@ import { writeVarint64 } from "./varint.ts";
 const ENCODER = new TextEncoder();
 
 const MAX_SHORT_TEXT = 64;
+/** The longest string with a length of one byte. */
+const MAX_SHORT_STRING = 127;
 const MAX_CACHED_PREFIXES = 1024;
 
 const MAX_EXACT = BigInt(Number.MAX_SAFE_INTEGER);
@@ -173,7 +175,7 @@ export class ByteWriter {
   /** Writes a uvarint length followed by the text as UTF-8. */
   string(text: string): void {
     // Fast path: short ASCII has its length in one byte.
-    if (text.length <= MAX_SHORT_TEXT) {
+    if (text.length <= MAX_SHORT_STRING) {
       const offset = this.#reserve(1 + text.length);
       this.#bytes[offset] = text.length;
       if (this.#tryWriteAscii(text, offset + 1)) return;

@@ -74,7 +74,7 @@ export class StreamInterner {
     const { cachedNumber } = stream;
     // Fast path: the cached number is still valid.
     if (cachedNumber !== undefined && cachedNumber >= this.#base) return cachedNumber - this.#base;
-    const number = this.#findOrAdd(stream);
+    const number = this.findOrAdd(stream);
     if (!hasMappedFingerprint(stream)) stream.cachedNumber = this.#base + number;
     return number;
   }
@@ -85,13 +85,15 @@ export class StreamInterner {
   }
 
   #hasLabelsOf(number: number, stream: StreamId): boolean {
+    if (this.#labels[number] === stream) return true;
     const { deferredText } = this.#labels[number] as Partial<StreamId>;
     if (deferredText !== undefined && deferredText === stream.deferredText) return true;
     return labelsEqual(this.labelsOf(number), stream.labels);
   }
 
-  #findOrAdd(stream: StreamId): number {
-    const { fingerprint, ownsLabels, deferredText } = stream;
+  /** Like `intern`, without using or changing the number that the stream caches. */
+  findOrAdd(stream: StreamId): number {
+    const { fingerprint, ownsLabels, pickLabels } = stream;
     const hash = hashFingerprint(fingerprint);
     const mask = this.#slots.length - 1;
     let slot = (2 * hash) & mask;
@@ -102,7 +104,7 @@ export class StreamInterner {
     }
     this.bytes += ENTRY_BYTES + (ownsLabels ? 0 : RETAINED_LABELS_BYTES);
     this.#fingerprints.push(fingerprint);
-    const count = this.#labels.push(deferredText === undefined ? stream.labels : stream);
+    const count = this.#labels.push(pickLabels === undefined ? stream.labels : stream);
     this.#slots[slot] = count;
     this.#slots[slot + 1] = hash;
     // A slot takes two array elements, so this tests whether the table is more than half full.

@@ -7,6 +7,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import type { StreamId } from "../../model/block.ts";
+import { encodeLabelTable, LabelTable } from "./label-table.ts";
 import { createLabels, labelValue, printLabels } from "./labels.ts";
 import { MAX_INTERNED_STREAMS } from "./stream-interner.ts";
 import {
@@ -83,6 +84,26 @@ test("numbersByFingerprint() distinguishes streams by labels and fingerprint", (
     const property = fc.property(arbitraryStreamLists(cycleThrough(fingerprints)), (sources) => {
       const key = ({ labels, fingerprint }: StreamId) => `${fingerprint} ${printLabels(labels)}`;
       assert.deepEqual(toArrays(numbersByFingerprint(sources)), referenceNumbers(sources, key));
+    });
+    fc.assert(property, RUNS);
+  }
+});
+
+test("streams from a label table are numbered like others", () => {
+  const toTable = (list: readonly StreamId[]) => {
+    const table = new LabelTable(encodeLabelTable(list.map(({ labels }) => labels)));
+    return list.map(({ fingerprint }) => table.nextStream(fingerprint));
+  };
+  for (const fingerprints of [
+    REGULAR_FINGERPRINTS,
+    [...REGULAR_FINGERPRINTS, ...MAPPED_FINGERPRINTS],
+  ]) {
+    const property = fc.property(arbitraryStreamLists(weakHashInto(fingerprints)), (sources) => {
+      const expected = referenceNumbers(sources, ({ labels }) => printLabels(labels));
+      const mixed = sources.map((list, index) => (index % 2 === 0 ? toTable(list) : list));
+      assert.deepEqual(toArrays(numbersByLabels(mixed)), expected);
+      assert.deepEqual(toArrays(numbersByFingerprint(mixed)), expected);
+      assert.deepEqual(toArrays(numbersByLabels(sources)), expected);
     });
     fc.assert(property, RUNS);
   }

@@ -126,6 +126,8 @@ function numbersFromTable(
   lists: StreamLists,
   { allowsMapped }: { allowsMapped: boolean },
 ): Uint32Array[] | undefined {
+  if (lists.some((list) => list.some(({ pickLabels }) => pickLabels !== undefined)))
+    return numbersFromOwnTable(lists, allowsMapped);
   const size = lists.reduce((sum, list) => sum + list.length, 0);
   INTERNER.prepare(size);
   /**
@@ -147,6 +149,18 @@ function numbersFromTable(
     results.push(numbers);
   }
   return results;
+}
+
+/** Streams that belong to one query would only fill the shared table, and keep their lists alive. */
+function numbersFromOwnTable(lists: StreamLists, allowsMapped: boolean): Uint32Array[] | undefined {
+  if (!allowsMapped && lists.some((list) => list.some(hasMappedFingerprint))) return undefined;
+  const table = new StreamInterner();
+  return lists.map((list) => {
+    const numbers = new Uint32Array(list.length);
+    for (let index = 0; index < list.length; index++)
+      numbers[index] = table.findOrAdd(list[index]!);
+    return numbers;
+  });
 }
 
 /** The factor by which a LabelValueCache over-allocates. */

@@ -49,8 +49,9 @@ export class StreamClasses<State> {
     return state;
   }
 
-  #findByLabels({ labels }: StreamId, names: ReadonlySet<string>): State {
+  #findByLabels(stream: StreamId, names: ReadonlySet<string>): State {
     const usesAll = this.#usedNames === "all";
+    const labels = (usesAll ? undefined : stream.pickLabels?.(names)) ?? stream.labels;
     let node = this.#root;
     let missingNames = usesAll ? Infinity : names.size;
     for (let index = 0; index < labels.length && missingNames > 0; index++) {

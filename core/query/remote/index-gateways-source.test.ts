@@ -11,6 +11,7 @@ import { PeerPool } from "../../cluster/rpc/peer-pool.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { createLabels, labelValue, printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
+import { configureFastPaths } from "../../model/fast-paths.ts";
 import type { Matcher } from "../../model/matcher.ts";
 import { newScanStats } from "../../model/stats.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
@@ -34,7 +35,7 @@ const END = 1_698_809_420_000_000_000n;
  * Stores the recorded lines, and returns two sources for them: `local` reads the index directly,
  * and `remote` goes through two gateways.
  */
-async function setup({ asLoki = false } = {}) {
+async function setup({ asLoki = false, asOlderRelease = false } = {}) {
   const objects = new MemoryObjectStore();
   const limits = { forTenant: () => DEFAULT_LIMITS };
   const openBuckets = (uploader: string, clock: TestIngesters["clock"]) => {
@@ -62,7 +63,8 @@ async function setup({ asLoki = false } = {}) {
   for (const name of names) {
     const gatewayBuckets = openBuckets(name, clock);
     const handlers = serveIndex(gatewayBuckets.source, () => gatewayBuckets.expireListings());
-    net.listen(name, asLoki ? withoutExtension(handlers) : handlers);
+    const ignoresFields = asLoki || asOlderRelease;
+    net.listen(name, ignoresFields ? withoutExtension(handlers, asOlderRelease) : handlers);
   }
   const buckets = openBuckets("querier", clock);
   const peers = new PeerPool({
@@ -133,14 +135,17 @@ test("a gateway lists each stream in one pass, and refuses a pass with too many"
 
 /**
  * Makes a gateway behave like Loki's, by ignoring `byStream`: the lokits extension to GetChunkRef
- * that requests stream labels and sizes.
+ * that requests stream labels and sizes. An older lokits ignores only the request for a label table.
  */
-function withoutExtension(handlers: RpcHandlers): RpcHandlers {
+function withoutExtension(handlers: RpcHandlers, asOlderRelease: boolean): RpcHandlers {
   const { path, request } = INDEX_GATEWAY.chunkRefs;
   const handler = handlers[path]!;
   assert.ok("unary" in handler);
-  const strip = (bytes: Uint8Array) =>
-    request.encode({ ...request.decode(bytes), byStream: undefined });
+  const strip = (bytes: Uint8Array) => {
+    const { byStream, ...fields } = request.decode(bytes);
+    const known = asOlderRelease && byStream ? { ...byStream, minTableStreams: 0 } : undefined;
+    return request.encode({ ...fields, byStream: known });
+  };
   return { ...handlers, [path]: { unary: (bytes, call) => handler.unary(strip(bytes), call) } };
 }
 
@@ -173,6 +178,17 @@ test("index gateways return the same results as the local index", async () => {
     const results = await queryAll(remote, matchers);
     assert.ok(results.chunks.length > 1 && results.pods.length > 0);
     assert.deepEqual(results, await queryAll(local, matchers));
+  }
+});
+
+test("a long list has the same streams as a label table and from a gateway without one", async (t) => {
+  configureFastPaths("streamPasses.minStreams=1");
+  t.after(() => configureFastPaths(""));
+  for (const asOlderRelease of [false, true]) {
+    const { local, remote } = await setup({ asOlderRelease });
+    assert.deepEqual(await queryAll(remote, NO_MATCHERS), await queryAll(local, NO_MATCHERS));
+    const streams = await remote.streams(SELECT_ALL);
+    assert.ok(streams.every(({ stream }) => (stream.pickLabels === undefined) === asOlderRelease));
   }
 });
 

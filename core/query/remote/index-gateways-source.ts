@@ -4,6 +4,8 @@
  */
 
 import { asTenant, LISTING_GENERATION_KEY } from "../../cluster/rpc/call-metadata.ts";
+import type { CHUNK_REFS_REQUEST } from "../../cluster/rpc/logproto.ts";
+import type { MessageInit } from "../../cluster/rpc/message.ts";
 import { INDEX_GATEWAY } from "../../cluster/rpc/methods.ts";
 import type { Network, PeerCall } from "../../cluster/rpc/quorum.ts";
 import { Quorum, unaryCall } from "../../cluster/rpc/quorum.ts";
@@ -25,8 +27,8 @@ import type { Buckets } from "../../storage/store/objects/buckets.ts";
 import type { IndexedSeries } from "../../storage/tsdb/series-cache.ts";
 import { listLabelNames } from "../engine/restricted-source.ts";
 import { buildIndexRequest, createVolumesCall, printIndexSelector } from "./index-calls.ts";
-import { estimateLabelBytes, StreamCache, shouldDeferLabels } from "./stream-cache.ts";
-import { decodeStreamChunks } from "./stream-chunks.ts";
+import { estimateLabelBytes, findMinDeferredStreams, StreamCache } from "./stream-cache.ts";
+import { decodeStreamChunks, estimateLabelsBytes } from "./stream-chunks.ts";
 import { addSums, buildSumsRequest, decodeSizes } from "./volume-sums.ts";
 
 export interface IndexGatewaysOptions extends Network {
@@ -65,7 +67,8 @@ export class IndexGatewaysSource implements LogSource {
 
   async streams(select: Select, hints?: ReadHints): Promise<StreamSpans[]> {
     const { buckets } = this.#options;
-    const response = await this.#requestChunkRefs(select, { totals: false, pass: select.pass });
+    const byStream = { pass: select.pass, minTableStreams: findMinDeferredStreams(select) ?? 0 };
+    const response = await this.#requestChunkRefs(select, byStream);
     if (response === undefined) return await buckets.source.streams(select, hints);
     const withSpans = ({ stream, chunks }: IndexedSeries) => ({
       stream,
@@ -74,11 +77,10 @@ export class IndexGatewaysSource implements LogSource {
     // Only lokits gateways send `streams`. Loki's send fingerprints, whose labels are looked up
     // below.
     if (response.streams) {
-      const { labels, tooManyStreams } = response.streams;
+      const { tooManyStreams } = response.streams;
       if (tooManyStreams > 0) throw new TooManyStreams(tooManyStreams);
-      select.memory?.reserve(labels.reduce((sum, text) => sum + estimateLabelBytes(text), 0));
-      const defersLabels = shouldDeferLabels(labels.length, select);
-      return decodeStreamChunks(response.streams, this.#streamCache, defersLabels).map(withSpans);
+      select.memory?.reserve(estimateLabelsBytes(response.streams));
+      return decodeStreamChunks(response.streams, this.#streamCache).map(withSpans);
     }
     const streams = new Map((await this.series(select)).map((item) => [item.fingerprint, item]));
     const groups = groupBy(response.refs, ({ fingerprint }) => fingerprint);
@@ -164,7 +166,10 @@ export class IndexGatewaysSource implements LogSource {
    * Calls GetChunkRef with the lokits extension. With `totals`, it requests each stream's volume
    * instead of its chunks.
    */
-  async #requestChunkRefs(select: Select, byStream: { totals: boolean } & Pick<Select, "pass">) {
+  async #requestChunkRefs(
+    select: Select,
+    byStream: MessageInit<typeof CHUNK_REFS_REQUEST>["byStream"],
+  ) {
     const request = {
       ...buildIndexRequest(select),
       matchers: printIndexSelector(select),

@@ -19,9 +19,14 @@ export function estimateLabelBytes(text: string): number {
 }
 
 /** Whether a list is so long that it would only churn the caches of labels. */
-export function shouldDeferLabels(streams: number, { pass }: Select): boolean {
+export function shouldDeferLabels(streams: number, select: Select): boolean {
+  return streams >= (findMinDeferredStreams(select) ?? Infinity);
+}
+
+export function findMinDeferredStreams({ pass }: Select): number | undefined {
   const { isEnabled, thresholds } = FAST_PATHS.streamPasses;
-  return isEnabled && ((pass?.count ?? 1) > 1 || 4 * streams > thresholds.minStreams);
+  if (!isEnabled) return undefined;
+  return (pass?.count ?? 1) > 1 ? 1 : 1 + Math.floor(thresholds.minStreams / 4);
 }
 
 /**
@@ -32,7 +37,6 @@ export function shouldDeferLabels(streams: number, { pass }: Select): boolean {
 export class DeferredStream implements StreamId {
   readonly deferredText: string;
   readonly fingerprint: bigint;
-  cachedNumber = 0;
   #labels: Labels | undefined;
 
   constructor(text: string, fingerprint: bigint) {
@@ -43,6 +47,12 @@ export class DeferredStream implements StreamId {
   get labels(): Labels {
     this.#labels ??= parseLabels(this.deferredText);
     return this.#labels;
+  }
+
+  /** Searching the text is much faster than parsing it. */
+  pickLabels(names: ReadonlySet<string>): Labels {
+    for (const name of names) if (this.deferredText.includes(name)) return this.labels;
+    return [];
   }
 }
 

@@ -7,17 +7,19 @@
 import type { STREAM_CHUNKS } from "../../cluster/rpc/logproto.ts";
 import type { MessageOf } from "../../cluster/rpc/message.ts";
 import { toDataView } from "../../lib/bytes/copy.ts";
+import { encodeLabelTable, LabelTable } from "../../lib/labels/label-table.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
+import type { StreamId } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { IndexedSeries } from "../../storage/tsdb/series-cache.ts";
-import { DeferredStream, type StreamCache } from "./stream-cache.ts";
+import { estimateLabelBytes, type StreamCache } from "./stream-cache.ts";
 
-type StreamChunks = Pick<MessageOf<typeof STREAM_CHUNKS>, "labels" | "table">;
+type StreamChunks = Pick<MessageOf<typeof STREAM_CHUNKS>, "labels" | "labelTable" | "table">;
 
 /**
- * The record sizes of `table`, which is big-endian. Each entry of `labels` has one stream record,
- * followed by its chunk records.
+ * The record sizes of `table`, which is big-endian. Each label set has one stream record, followed
+ * by its chunk records.
  *  Stream: fingerprint (u64), chunk count (u32).
  *  Chunk: fromMs, throughMs (f64 each), checksum, KiB, entries (u32 each).
  */
@@ -30,7 +32,11 @@ const CHECKSUM_OFFSET = 16;
 const KB_OFFSET = 20;
 const ENTRIES_OFFSET = 24;
 
-export function encodeStreamChunks(series: readonly IndexedSeries[]): StreamChunks {
+/** `minTableStreams` is that of the request. */
+export function encodeStreamChunks(
+  series: readonly IndexedSeries[],
+  minTableStreams: number,
+): StreamChunks {
   const size = series.reduce(
     (sum, { chunks }) => sum + STREAM_BYTES + CHUNK_BYTES * chunks.length,
     0,
@@ -51,13 +57,21 @@ export function encodeStreamChunks(series: readonly IndexedSeries[]): StreamChun
       offset += CHUNK_BYTES;
     }
   }
-  return { labels: series.map(({ stream }) => printLabels(stream.labels)), table };
+  const sets = series.map(({ stream }) => stream.labels);
+  return minTableStreams > 0 && sets.length >= minTableStreams
+    ? { labels: [], labelTable: encodeLabelTable(sets), table }
+    : { labels: sets.map(printLabels), labelTable: undefined, table };
+}
+
+/** Estimates the memory of the message's labels, also once they are decoded. */
+export function estimateLabelsBytes({ labels, labelTable }: StreamChunks): number {
+  if (labelTable !== undefined) return 4 * (labelTable.pairs.length + labelTable.lists.length);
+  return labels.reduce((sum, text) => sum + estimateLabelBytes(text), 0);
 }
 
 export function decodeStreamChunks(
-  { labels, table }: StreamChunks,
+  { labels, labelTable, table }: StreamChunks,
   streamCache: StreamCache,
-  defersLabels = false,
 ): IndexedSeries[] {
   const view = toDataView(table);
   let end = 0;
@@ -67,7 +81,7 @@ export function decodeStreamChunks(
     if (end > table.length) throw new Corrupt("the chunk table of an index gateway is truncated");
     return end - bytes;
   };
-  return labels.map((text) => {
+  const readSeries = (getStream: (fingerprint: bigint) => StreamId): IndexedSeries => {
     const header = take(STREAM_BYTES);
     const fingerprint = view.getBigUint64(header);
     const chunks: ChunkRef[] = [];
@@ -81,13 +95,21 @@ export function decodeStreamChunks(
         entries: view.getUint32(offset + ENTRIES_OFFSET),
       });
     }
-    if (defersLabels) return { stream: new DeferredStream(text, fingerprint), chunks };
-    const stream = streamCache.fromText(text);
-    // Keep the stored fingerprint, which differs from the hash of the labels if Loki resolved a
-    // collision.
-    return {
-      stream: stream.fingerprint === fingerprint ? stream : { ...stream, fingerprint },
-      chunks,
-    };
-  });
+    return { stream: getStream(fingerprint), chunks };
+  };
+  if (labelTable === undefined) {
+    return labels.map((text) =>
+      readSeries((fingerprint) => {
+        const stream = streamCache.fromText(text);
+        // Keep the stored fingerprint, which differs from the hash of the labels if Loki resolved a
+        // collision.
+        return stream.fingerprint === fingerprint ? stream : { ...stream, fingerprint };
+      }),
+    );
+  }
+  const streams = new LabelTable(labelTable);
+  const getStream = streams.nextStream.bind(streams);
+  const series: IndexedSeries[] = [];
+  while (streams.hasNext) series.push(readSeries(getStream));
+  return series;
 }

@@ -3,6 +3,7 @@
  * Later queries share that object, and allocate nothing if all its chunks are in their time range.
  */
 
+import { hashLabels32 } from "../../lib/labels/stream-pass.ts";
 import type { StreamId } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import type { Label, Labels } from "../../model/labels.ts";
@@ -76,10 +77,16 @@ export class SeriesCache {
         ? allLabels
         : allLabels.filter((label) => label[0] !== omittedLabel);
     const chunks = orderChunks(cursor.chunks(shouldCache ? UNBOUNDED_WINDOW : window));
+    const { fingerprint } = cursor;
     const series = {
       // `cachedNumber` is assigned later. It is initialized here because adding a property to so
       // many existing objects is slow.
-      stream: { labels, fingerprint: cursor.fingerprint, cachedNumber: 0 },
+      stream: {
+        labels,
+        fingerprint,
+        cachedNumber: 0,
+        hash32: hashLabels32({ labels, fingerprint }),
+      },
       chunks,
       fromMs: chunks.at(-1)?.fromMs ?? 0,
       throughMs: chunks.reduce((end, ref) => Math.min(end, ref.throughMs), Infinity),

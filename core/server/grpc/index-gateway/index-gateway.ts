@@ -88,8 +88,9 @@ export function serveIndex(
       if (!request.byStream)
         return toChunkRefsResponse(await listStoredChunks(source, select), select);
       try {
-        const { pass } = request.byStream;
-        return { streams: encodeStreamChunks(await listStoredChunks(source, { ...select, pass })) };
+        const { pass, minTableStreams } = request.byStream;
+        const series = await listStoredChunks(source, { ...select, pass });
+        return { streams: encodeStreamChunks(series, minTableStreams) };
       } catch (error) {
         if (!(error instanceof TooManyStreams)) throw error;
         return { streams: { tooManyStreams: error.streams } };
