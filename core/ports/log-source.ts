@@ -267,7 +267,7 @@ export interface MemoryIndex {
    * begins. Runs and their row groups are immutable and are shared between queries. A row group may
    * have rows that belong to no run any more.
    */
-  readonly runs: readonly IndexedRows[];
+  readonly runs: readonly (IndexedRows & Readonly<MsBounds>)[];
   /** Whether the tail may have rows in the time range for which the span was listed. */
   readonly hasTail: boolean;
   /**
@@ -353,7 +353,12 @@ export function splitRun(span: Span): readonly Span[] {
 
 /** Returns the chunk keys of the spans that are stored. */
 export function storedChunks(spans: readonly Span[]): StoredSpan["chunk"][] {
-  return spans.flatMap(splitRun).flatMap((span) => (span.kind === "stored" ? span.chunk : []));
+  const chunks: StoredSpan["chunk"][] = [];
+  for (const span of spans) {
+    if (span.kind !== "stored") continue;
+    for (const { chunk } of span.split?.() ?? [span]) chunks.push(chunk);
+  }
+  return chunks;
 }
 
 /** Whether the span may still be appended to, so that its blocks may share duplicates. */

@@ -9,7 +9,8 @@
  *   streams on, only those with a stored chunk or with lines in a page are described. Without a
  *   page, the others get an outline.
  * - `describe` returns the chunks of some streams, with their digests.
- * - `windows` (time ranges of streams) with `work`, an encoded plan, returns their aggregate.
+ * - `windows` (time ranges of streams) with `work`, an encoded plan, returns their aggregate. Streams
+ *   that were only outlined are named by `outlined` instead.
  * - `windows` with `page` returns their first lines in time order. With a `start` in place of
  *   windows, it continues the page of the owned streams.
  * - `windows` alone returns the lines of each, or as many as fit into `maxBytes`.
@@ -49,6 +50,8 @@ const OPENING = message({
   pass: [8, STREAM_PASS],
   /** 0 has all owned streams described. */
   minUnlisted: [9, uint],
+  /** Lets undescribed streams be read by their runs, as the hint of that name does. */
+  directRuns: [10, message({ minStreams: [1, uint], maxChunkRows: [2, uint] })],
 });
 
 const TIME = message({ time: [1, int64] });
@@ -67,6 +70,8 @@ export const SNAPSHOT_REQUEST = message({
   maxBytes: [7, uint],
   /** For `describe`. */
   omitsDigests: [8, bool],
+  /** A bitmap of positions. */
+  outlined: [9, bytes],
 });
 
 const STREAMS = message({
@@ -103,6 +108,7 @@ export const SNAPSHOT_RESPONSE = message({
   isLast: [9, bool],
   /** The only response to an opening that selects more streams than its pass allows: their number. */
   tooManyStreams: [10, uint],
+  /** See `StreamOutlines`. */
   outlines: [11, bytes],
   /** With the status: the streams of all tenants in the ingester's memory. */
   heldStreams: [12, uint],
@@ -113,47 +119,6 @@ export type SnapshotResponse = MessageOf<typeof SNAPSHOT_RESPONSE>;
 
 export function decodeSummaries(messages: readonly Uint8Array[]): CopySummaries {
   return new CopySummaries(joinRecords(messages, SUMMARY_BYTES));
-}
-
-/** What a querier needs to tell whether an owned stream may overlap stored chunks. */
-export interface StreamOutline {
-  readonly position: number;
-  /** The result of `hashLabels32`. */
-  readonly hash32: number;
-  /** The bounds of its chunks, rounded up. */
-  readonly minMs: number;
-  readonly maxMs: number;
-  readonly lineBytes: number;
-}
-
-export const OUTLINE_BYTES = 40;
-
-export function encodeOutlines(outlines: readonly StreamOutline[]): Uint8Array {
-  const numbers = new Float64Array((OUTLINE_BYTES / 8) * outlines.length);
-  let offset = 0;
-  for (const { position, hash32, minMs, maxMs, lineBytes } of outlines) {
-    numbers[offset++] = position;
-    numbers[offset++] = hash32;
-    numbers[offset++] = minMs;
-    numbers[offset++] = maxMs;
-    numbers[offset++] = lineBytes;
-  }
-  return new Uint8Array(numbers.buffer);
-}
-
-export function* decodeOutlines(messages: readonly Uint8Array[]): Generator<StreamOutline> {
-  for (const encoded of messages) {
-    const numbers = new Float64Array(joinRecords([encoded], OUTLINE_BYTES));
-    for (let offset = 0; offset < numbers.length; ) {
-      yield {
-        position: numbers[offset++]!,
-        hash32: numbers[offset++]!,
-        minMs: numbers[offset++]!,
-        maxMs: numbers[offset++]!,
-        lineBytes: numbers[offset++]!,
-      };
-    }
-  }
 }
 
 /** An in-memory chunk. Its bounds are rounded up to milliseconds. */

@@ -145,9 +145,6 @@ let nextId = 0;
 
 /** The indexed runs of one chunk, and where its unindexed tail starts. */
 export class ChunkCoverage {
-  /** The highest `version` of any chunk. */
-  static latestVersion = 0;
-
   stream: StreamId;
   /** The week in which the chunk began. Only chunks of one week share segments. */
   readonly week: number;
@@ -201,7 +198,7 @@ export class ChunkCoverage {
 
   /** Moves the entries from this millisecond on into the tail, and possibly some earlier ones. */
   uncoverFrom(fromMs: number): void {
-    this.version = ++ChunkCoverage.latestVersion;
+    this.version++;
     let tailMs = fromMs;
     this.runs = this.runs.flatMap((run) => {
       const validRun = run.clip(fromMs - 1);

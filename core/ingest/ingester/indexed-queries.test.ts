@@ -212,6 +212,42 @@ test("results equal those from text, for streams of all sizes with late and new 
   assert.ok(indexedLines > 500, `${indexedLines} lines came from the index`);
 });
 
+test("a log query over many small streams returns the lines of one that takes snapshots", async (t) => {
+  configureFastPaths("directRuns.cachedMinStreams=0");
+  t.after(() => configureFastPaths(""));
+  const queries = ['{app="x"}', '{app="x"} |= "id=5f"', ...QUERIES.slice(0, 4)];
+  let directSpans = 0;
+  const countDirectSpans = (source: LogSource): LogSource => ({
+    ...joinSources([source]),
+    async streams(select, hints) {
+      const streams = await source.streams(select, hints);
+      for (const { spans } of streams)
+        directSpans += spans.filter((span) => "directListing" in span).length;
+      return streams;
+    },
+  });
+  for (let seed = 0; seed < Math.max(2, rounds(2)); seed++) {
+    const random = new Random(seed);
+    const testbed = new Testbed();
+    const drawTime = (firstSecond: number, lastSecond: number) =>
+      EPOCH + BigInt(random.int(firstSecond, lastSecond)) * SECOND + random.pick(OFFSETS_NS);
+    for (let now = 10; now <= 40; now += 10) {
+      await testbed.push(
+        times(60, () => createEntry(random.int(0, 30), drawTime(now - 12, now), random.pick(IDS))),
+      );
+      if (random.chance(0.8)) await testbed.index();
+      if (random.chance(0.4)) await testbed.spillText();
+      for (const query of queries) {
+        const view = random.pick(VIEWS);
+        testbed.view = (source) => view(countDirectSpans(source));
+        const page = { limit: random.int(1, 90), direction: random.pick(["forward", "backward"]) };
+        await testbed.compare(query, drawTime(0, 8), drawTime(now - 2, now + 6), page);
+      }
+    }
+  }
+  assert.ok(directSpans > 100, `${directSpans} spans`);
+});
+
 test("queries read the text if a file of the index is gone", async () => {
   const testbed = new Testbed();
   await testbed.push(times(40, (n) => createEntry(n % 5, EPOCH + BigInt(n) * SECOND, IDS[n % 4]!)));

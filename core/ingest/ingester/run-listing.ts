@@ -1,5 +1,5 @@
 /**
- * Speeds up metric queries over very many small streams. Normally a query gets a snapshot of every
+ * Speeds up queries over very many small streams. Normally a query gets a snapshot of every
  * chunk, which costs more than counting the chunk's few lines. Here it gets a span that knows only
  * the chunk's row ranges (runs) in the in-memory index, and finds the text when it is asked for.
  * Only a chunk's unindexed newest entries (its tail) still need a snapshot.
@@ -10,8 +10,8 @@
 import { ReaderLost } from "../../model/errors.ts";
 import { nsToMsCeil } from "../../model/time.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import type { MemoryIndex, MemorySpan, Select } from "../../ports/log-source.ts";
-import { ChunkCoverage, type Run } from "./chunk-coverage.ts";
+import type { MemoryIndex, MemorySpan, MsBounds, Select } from "../../ports/log-source.ts";
+import type { Run } from "./chunk-coverage.ts";
 import { ChunkSpan } from "./chunk-span.ts";
 import type { MemChunk, Stream } from "./stream.ts";
 
@@ -21,7 +21,6 @@ export class IngesterRunListing {
   readonly #codecs: Codecs;
   readonly #firstMs: number;
   readonly #lastMs: number;
-  readonly #listedVersion = ChunkCoverage.latestVersion;
 
   constructor(select: Select, maxChunkRows: number, codecs: Codecs) {
     this.#maxChunkRows = maxChunkRows;
@@ -56,19 +55,18 @@ export class IngesterRunListing {
     const runs = this.#keepInRange(coverage.runs);
     const tail = tailStartMs > this.#lastMs ? undefined : this.#selectTail(chunk);
     if (runs.length === 0) return tail && [tail];
-    const span = new RunSpan(this, coverage, runs);
+    const span = new RunSpan(this, chunk, runs);
     return tail === undefined ? [span] : [span, tail];
   }
 
   /** Returns a snapshot of some rows of a listed span. Throws ReaderLost if the chunk changed. */
-  selectRows({ coverage, runs, minTime, maxTime }: RunSpan, selection: RunSelection): MemorySpan {
-    if (coverage.version > this.#listedVersion)
+  selectRows(span: RunSpan, selection: RunSelection, bounds?: MsBounds): MemorySpan {
+    const { chunk, version, runs, minTime, maxTime } = span;
+    if (chunk.coverage!.version !== version)
       throw new ReaderLost("an in-memory chunk has changed during the query");
-    const { chunks } = coverage.stream as Stream;
-    const chunk = chunks.find((candidate) => candidate.coverage === coverage)!;
     // This range leaves out the tail.
     const select = { ...this.#select, from: minTime, through: maxTime + 1n };
-    return ChunkSpan.create(chunk, select, this.#codecs)!.select(selection, undefined, runs);
+    return ChunkSpan.create(chunk, select, this.#codecs)!.select(selection, bounds, runs);
   }
 
   /** Allocates nothing if all runs are within the query's range. */
@@ -85,16 +83,18 @@ export class IngesterRunListing {
 type RunSelection = Parameters<MemoryIndex["select"]>[0];
 
 /**
- * The indexed rows of one chunk. A query may create 100,000, so all but three members are computed,
+ * The indexed rows of one chunk. A query may create 100,000, so all but four members are computed,
  * and `declare` avoids field initializers.
  */
 class RunSpan implements MemorySpan, MemoryIndex {
   declare readonly directListing: IngesterRunListing;
-  declare readonly coverage: ChunkCoverage;
+  declare readonly chunk: MemChunk;
+  declare readonly version: number;
   declare readonly runs: readonly Run[];
 
-  constructor(listing: IngesterRunListing, coverage: ChunkCoverage, runs: readonly Run[]) {
-    this.coverage = coverage;
+  constructor(listing: IngesterRunListing, chunk: MemChunk, runs: readonly Run[]) {
+    this.chunk = chunk;
+    this.version = chunk.coverage!.version;
     this.directListing = listing;
     this.runs = runs;
   }
@@ -115,8 +115,14 @@ class RunSpan implements MemorySpan, MemoryIndex {
     return 0;
   }
 
-  get lineBytes(): number | undefined {
-    return selectAll(this).lineBytes;
+  get lineBytes(): number {
+    let bytes = 0;
+    for (const { rows, group } of this.runs) bytes += (rows * group.lineBytes) / group.rows;
+    return Math.ceil(bytes);
+  }
+
+  get isFilling(): boolean {
+    return true;
   }
 
   get indexed(): MemoryIndex {
@@ -127,8 +133,8 @@ class RunSpan implements MemorySpan, MemoryIndex {
     return false;
   }
 
-  select(selection: RunSelection): MemorySpan {
-    return this.directListing.selectRows(this, selection);
+  select(selection: RunSelection, bounds?: MsBounds): MemorySpan {
+    return this.directListing.selectRows(this, selection, bounds);
   }
 
   async open() {

@@ -1,18 +1,24 @@
 /**
  * Lists an ingester's copies of the streams that a querier selects. Each copy has a digest, by which
  * the querier finds the replicas that agree. Only a copy that is going to be read gets a snapshot.
+ *
+ * The lines of an owned copy are those of the same moment as its digest. If they are few and indexed,
+ * the copy is listed by its runs (see run-listing.ts), which costs a fraction of a snapshot.
  */
 
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import { CopySummaries, type Digest, type Digests, SUMMARY_BYTES } from "../../model/digests.ts";
+import { ReaderLost } from "../../model/errors.ts";
+import { OUTLINE_BYTES, StreamOutlines } from "../../model/stream-outlines.ts";
 import { nsToMsCeil } from "../../model/time.ts";
-import type { Select } from "../../ports/log-source.ts";
+import type { MemorySpan, ReadHints, Select, StreamSpans } from "../../ports/log-source.ts";
 import type { UnflushedChunk } from "../../storage/chunk/unflushed-chunk.ts";
 import { ChunkSpan } from "./chunk-span.ts";
 import type { Ingester } from "./ingester.ts";
 import { getStreamToken } from "./ownership.ts";
+import { IngesterRunListing } from "./run-listing.ts";
 import { selectStreams } from "./source.ts";
-import type { Stream } from "./stream.ts";
+import type { MemChunk, Stream } from "./stream.ts";
 
 /** The inherited digest changes whenever the chunk gets an entry. */
 export interface ChunkSnapshot extends Digest {
@@ -20,16 +26,16 @@ export interface ChunkSnapshot extends Digest {
   readonly digests: Digests | undefined;
 }
 
-/** The copies of a snapshot, by position. */
-export interface StreamCopies {
-  readonly streams: readonly Stream[];
-  readonly summaries: CopySummaries;
-  /**
-   * Returns a copy's snapshot. That of an owned stream is of the same moment as its digest. Another
-   * is taken on the first call, and only has more lines, except for those that have left memory
-   * because all queriers find them in the store.
-   */
-  getChunks(position: number): readonly ChunkSnapshot[];
+/** A copy with one chunk in range, as the spans of its runs and of its tail. */
+export interface IndexedCopy extends StreamSpans {
+  readonly spans: readonly MemorySpan[];
+  readonly chunk: MemChunk;
+}
+
+export interface ListingOptions {
+  /** Gets the estimated number of copies before any is listed, and may throw. */
+  readonly admit?: (streams: number) => void;
+  readonly directRuns?: ReadHints["directRuns"];
 }
 
 /**
@@ -43,73 +49,206 @@ const SAMPLED_STREAMS = 512;
 const COPY_BYTES = SUMMARY_BYTES + 30;
 const SNAPSHOT_BYTES = 150;
 const SELECTED_BYTES = 8;
+/** The further memory of an owned copy, with its outline and the spans of its runs. */
+const OWNED_COPY_BYTES = 2 * OUTLINE_BYTES + 150;
 
-/**
- * The range must consist of whole milliseconds. `admit` gets the estimated number of copies before any
- * is listed, and may throw.
- */
+/** The range must consist of whole milliseconds. */
 export async function listCopies(
   ingester: Ingester,
   select: Select,
   pacer: Pacer,
-  admit?: (streams: number) => void,
+  { admit, directRuns }: ListingOptions = {},
 ): Promise<StreamCopies> {
-  const { tenant, from, through } = select;
-  const instance = ingester.find(tenant);
-  const ownership = ingester.ownership;
-  ownership?.refresh();
-  const firstMs = nsToMsCeil(from);
-  const lastMs = nsToMsCeil(through - 1n);
-  const fromMs = Math.floor(firstMs / ALIGNMENT_MS) * ALIGNMENT_MS;
-  const endMs = Math.ceil((nsToMsCeil(through) + 1) / ALIGNMENT_MS) * ALIGNMENT_MS;
+  const instance = ingester.find(select.tenant);
+  ingester.ownership?.refresh();
   const selected = instance === undefined ? [] : selectStreams(instance, select);
-  const expected = estimateCopies(selected, firstMs, lastMs);
+  const expected = estimateCopies(selected, select);
   admit?.(expected);
   select.memory?.reserve(SELECTED_BYTES * selected.length + COPY_BYTES * expected);
-  const nowMs = ingester.deps.clock.ticksMs();
-  const streams: Stream[] = [];
-  let summaries = new CopySummaries(new ArrayBuffer(SUMMARY_BYTES * expected));
-  const snapshots: (readonly ChunkSnapshot[] | undefined)[] = [];
-  for (let index = 0; index < selected.length; index++) {
-    if (index % STREAMS_PER_STEP === STREAMS_PER_STEP - 1) await pacer.step();
-    const stream = selected[index]!;
-    // Starting from the hash keeps apart the streams that share a token and their lines.
-    let a = stream.hash32;
-    let b = 0;
-    let rows = 0;
-    let hasDigests = true;
-    for (const { builder, digests, expiresMs = Infinity } of stream.chunks) {
-      // Sweeps release a chunk at different times on each replica, but all leave it out from now on.
-      if (builder.rows === 0 || expiresMs < nowMs) continue;
-      if (overlaps(builder, firstMs, lastMs)) rows += builder.rows;
-      const digest = digests?.sumOverlapping(fromMs, endMs);
-      hasDigests &&= digest !== undefined;
-      a = (a + (digest?.a ?? 0)) | 0;
-      b = (b + (digest?.b ?? 0)) | 0;
-    }
-    if (rows === 0) continue;
-    const rank = ownership?.locate(tenant, stream).rank ?? 0;
-    const token = getStreamToken(tenant, stream);
-    if (streams.length === summaries.length) {
-      const added = Math.min(selected.length - index, STREAMS_PER_STEP + (streams.length >> 2));
-      select.memory?.reserve(COPY_BYTES * added);
-      summaries = summaries.withLength(streams.length + added);
-    }
-    summaries.set(streams.length, { token, rank, a, b, rows: hasDigests ? rows : -1 });
-    streams.push(stream);
-    snapshots.push(rank === 0 ? takeSnapshot(ingester, stream, select, nowMs) : undefined);
+  const runListing =
+    directRuns && expected >= directRuns.minStreams
+      ? new IngesterRunListing(select, directRuns.maxChunkRows, ingester.deps.codecs)
+      : undefined;
+  const copies = new StreamCopies(ingester, select, expected, runListing);
+  for (let first = 0; first < selected.length; first += STREAMS_PER_STEP) {
+    if (first > 0) await pacer.step();
+    copies.add(selected.slice(first, first + STREAMS_PER_STEP), selected.length - first);
   }
-  if (streams.length > 0) ingester.liveIndex?.noteRemoteQuery(instance!, streams.length);
-  return {
-    streams,
-    summaries: summaries.withLength(streams.length),
-    getChunks: (position) =>
-      (snapshots[position] ??= takeSnapshot(ingester, streams[position]!, select)),
-  };
+  const { length } = copies.streams;
+  copies.summaries = copies.summaries.withLength(length);
+  if (length > 0) ingester.liveIndex?.noteRemoteQuery(instance!, length);
+  return copies;
+}
+
+/** The copies of a snapshot, by position. */
+export class StreamCopies {
+  readonly streams: Stream[] = [];
+  summaries: CopySummaries;
+  /** The positions of the copies that this ingester owns, and of those among them with a stored chunk. */
+  readonly owned: number[] = [];
+  readonly partlyStored = new Set<number>();
+  /** Of the other owned copies. */
+  readonly outlines = new StreamOutlines();
+  hasIndexedCopies = false;
+  readonly #ingester: Ingester;
+  readonly #select: Select;
+  readonly #runListing: IngesterRunListing | undefined;
+  readonly #listedMs: number;
+  readonly #firstMs: number;
+  readonly #lastMs: number;
+  readonly #contents: (readonly ChunkSnapshot[] | IndexedCopy | undefined)[] = [];
+
+  constructor(
+    ingester: Ingester,
+    select: Select,
+    expected: number,
+    runListing: IngesterRunListing | undefined,
+  ) {
+    this.summaries = new CopySummaries(new ArrayBuffer(SUMMARY_BYTES * expected));
+    this.#ingester = ingester;
+    this.#select = select;
+    this.#runListing = runListing;
+    this.#listedMs = ingester.deps.clock.ticksMs();
+    this.#firstMs = nsToMsCeil(select.from);
+    this.#lastMs = nsToMsCeil(select.through - 1n);
+  }
+
+  /** Returns a copy that is listed by its runs, unless it has got a snapshot since. */
+  getIndexed(position: number): IndexedCopy | undefined {
+    const content = this.#contents[position];
+    return content !== undefined && "chunk" in content ? content : undefined;
+  }
+
+  /**
+   * Returns a copy's snapshot. One that is taken now only has more lines than were listed. Unless the
+   * copy is owned, it lacks those that have left memory because all queriers find them in the store.
+   */
+  getChunks(position: number): readonly ChunkSnapshot[] {
+    const content = this.#contents[position];
+    if (content !== undefined && !("chunk" in content)) return content;
+    if (content?.chunk.builder.isReadable === false)
+      throw new ReaderLost("an in-memory chunk has been released during the query");
+    const snapshot =
+      content === undefined
+        ? this.#takeSnapshot(this.streams[position]!.chunks, this.#ingester.deps.clock.ticksMs())
+        : this.#takeSnapshot([content.chunk], Number.NEGATIVE_INFINITY);
+    this.#contents[position] = snapshot;
+    return snapshot;
+  }
+
+  /** Lists the streams that have lines in range. At most `remaining` are yet to come, with these. */
+  add(streams: readonly Stream[], remaining: number): void {
+    const { ownership } = this.#ingester;
+    const { tenant, through, memory } = this.#select;
+    const fromMs = Math.floor(this.#firstMs / ALIGNMENT_MS) * ALIGNMENT_MS;
+    const endMs = Math.ceil((nsToMsCeil(through) + 1) / ALIGNMENT_MS) * ALIGNMENT_MS;
+    const firstOwned = this.owned.length;
+    for (const stream of streams) {
+      // Starting from the hash keeps apart the streams that share a token and their lines.
+      let a = stream.hash32;
+      let b = 0;
+      let rows = 0;
+      let hasDigests = true;
+      const { chunks } = stream;
+      for (let index = 0; index < chunks.length; index++) {
+        const chunk = chunks[index]!;
+        if (!isListed(chunk, this.#listedMs)) continue;
+        if (this.#overlaps(chunk.builder)) rows += chunk.builder.rows;
+        const digest = chunk.digests?.sumOverlapping(fromMs, endMs);
+        hasDigests &&= digest !== undefined;
+        a = (a + (digest?.a ?? 0)) | 0;
+        b = (b + (digest?.b ?? 0)) | 0;
+      }
+      if (rows === 0) continue;
+      const position = this.streams.length;
+      if (position === this.summaries.length) {
+        const added = Math.min(remaining, STREAMS_PER_STEP + (position >> 2));
+        memory?.reserve(COPY_BYTES * added);
+        this.summaries = this.summaries.withLength(position + added);
+      }
+      const rank = ownership?.locate(tenant, stream).rank ?? 0;
+      const token = getStreamToken(tenant, stream);
+      this.summaries.set(position, { token, rank, a, b, rows: hasDigests ? rows : -1 });
+      this.streams.push(stream);
+      this.#contents.push(undefined);
+      if (rank === 0) this.owned.push(position);
+    }
+    this.#addOwned(this.owned.slice(firstOwned));
+  }
+
+  #addOwned(positions: readonly number[]): void {
+    const streams = positions.map((position) => this.streams[position]!);
+    const indexedChunks = this.#runListing?.chooseChunks(streams);
+    this.#select.memory?.reserve(OWNED_COPY_BYTES * positions.length);
+    for (let index = 0; index < positions.length; index++) {
+      const position = positions[index]!;
+      const stream = streams[index]!;
+      const chunk = indexedChunks?.[index];
+      if (chunk === undefined || !this.#isOnlyChunk(stream, chunk)) {
+        this.#addSnapshot(position, stream);
+        continue;
+      }
+      const spans = this.#runListing!.listSpans(chunk) ?? [];
+      this.#contents[position] = { stream, spans, chunk };
+      this.hasIndexedCopies = true;
+      const { firstMs: minMs, lastMs: maxMs } = chunk.builder;
+      let lineBytes = 0;
+      for (const span of spans) lineBytes += span.lineBytes!;
+      this.outlines.add({ position, hash32: stream.hash32, minMs, maxMs, lineBytes });
+    }
+  }
+
+  #addSnapshot(position: number, { chunks, hash32 }: Stream): void {
+    const snapshot = this.#takeSnapshot(chunks, this.#listedMs);
+    this.#contents[position] = snapshot;
+    const outline = { position, hash32, minMs: Infinity, maxMs: -Infinity, lineBytes: 0 };
+    for (const { span } of snapshot) {
+      if (span.storedAs !== undefined) return void this.partlyStored.add(position);
+      outline.minMs = Math.min(outline.minMs, nsToMsCeil(span.minTime));
+      outline.maxMs = Math.max(outline.maxMs, nsToMsCeil(span.maxTime));
+      outline.lineBytes += span.lineBytes;
+    }
+    if (snapshot.length > 0) this.outlines.add(outline);
+  }
+
+  #isOnlyChunk({ chunks }: Stream, only: MemChunk): boolean {
+    for (let index = 0; index < chunks.length; index++) {
+      const chunk = chunks[index]!;
+      if ((isListed(chunk, this.#listedMs) && this.#overlaps(chunk.builder)) !== (chunk === only))
+        return false;
+    }
+    return true;
+  }
+
+  #overlaps(chunk: UnflushedChunk): boolean {
+    return overlaps(chunk, this.#firstMs, this.#lastMs);
+  }
+
+  #takeSnapshot(chunks: readonly MemChunk[], nowMs: number): readonly ChunkSnapshot[] {
+    const snapshot: ChunkSnapshot[] = [];
+    for (const chunk of chunks) {
+      if (!isListed(chunk, nowMs)) continue;
+      const span = ChunkSpan.create(chunk, this.#select, this.#ingester.deps.codecs);
+      if (span === undefined) continue;
+      const { digests, builder } = chunk;
+      const a = digests?.a ?? builder.rows;
+      const b = digests?.b ?? builder.uncompressedSize;
+      snapshot.push({ span, digests: digests?.snapshot(), a, b });
+    }
+    this.#select.memory?.reserve(SNAPSHOT_BYTES * snapshot.length);
+    return snapshot;
+  }
+}
+
+/** Sweeps release a chunk at different times on each replica, but all leave it out once it expires. */
+function isListed({ builder, expiresMs }: MemChunk, nowMs: number): boolean {
+  return builder.rows > 0 && !(expiresMs! < nowMs);
 }
 
 /** A query of an earlier day selects as many streams as a recent one, but gets none of them. */
-function estimateCopies(streams: readonly Stream[], firstMs: number, lastMs: number): number {
+function estimateCopies(streams: readonly Stream[], { from, through }: Select): number {
+  const firstMs = nsToMsCeil(from);
+  const lastMs = nsToMsCeil(through - 1n);
   const samples = Math.min(streams.length, SAMPLED_STREAMS);
   let found = 0;
   for (let sample = 0; sample < samples; sample++) {
@@ -122,24 +261,4 @@ function estimateCopies(streams: readonly Stream[], firstMs: number, lastMs: num
 
 function overlaps(chunk: UnflushedChunk, firstMs: number, lastMs: number): boolean {
   return chunk.lastMs >= firstMs && chunk.firstMs <= lastMs;
-}
-
-function takeSnapshot(
-  { deps: { codecs, clock } }: Ingester,
-  stream: Stream,
-  select: Select,
-  nowMs = clock.ticksMs(),
-): readonly ChunkSnapshot[] {
-  const chunks: ChunkSnapshot[] = [];
-  for (const chunk of stream.chunks) {
-    if (chunk.expiresMs !== undefined && chunk.expiresMs < nowMs) continue;
-    const span = ChunkSpan.create(chunk, select, codecs);
-    if (span === undefined) continue;
-    const { digests, builder } = chunk;
-    const a = digests?.a ?? builder.rows;
-    const b = digests?.b ?? builder.uncompressedSize;
-    chunks.push({ span, digests: digests?.snapshot(), a, b });
-  }
-  select.memory?.reserve(SNAPSHOT_BYTES * chunks.length);
-  return chunks;
 }

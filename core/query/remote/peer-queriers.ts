@@ -27,7 +27,8 @@ import type { RpcHandlers } from "../../ports/rpc.ts";
 import type { Buckets } from "../../storage/store/objects/buckets.ts";
 import { aggregateWindows, type PushdownOptions } from "../engine/exchange/pushdown-server.ts";
 import type { PeerQueriers, Share, ShareItem } from "../engine/exchange/spread.ts";
-import { MAX_PARTIAL_RESULT_BYTES, PLAN_VERSION } from "../engine/plan/message.ts";
+import { decodeFragment, MAX_PARTIAL_RESULT_BYTES, PLAN_VERSION } from "../engine/plan/message.ts";
+import { planMetricScan } from "../engine/plan/physical.ts";
 import type { QueryMemory } from "../engine/runtime/query-memory.ts";
 import type { PartialResultRegion } from "../engine/scan/partial-results.ts";
 import { StreamCache } from "./stream-cache.ts";
@@ -166,9 +167,10 @@ export function serveShares(deps: ShareServerDeps): RpcHandlers {
       }));
       const stats = newScanStats();
       const select = { tenant, matchers: [], from: 0n, through: 0n, stats, signal, lease };
-      const result = await aggregateWindows(work, windows, {
+      const streams = await buckets.locatedSpans(select, items);
+      const result = await aggregateWindows(planMetricScan(decodeFragment(work)), windows, {
         ...deps,
-        streams: await buckets.locatedSpans(select, items),
+        getStream: ({ stream }) => streams[stream]!,
         stats,
         memory: queryMemory,
         cache: { region, scope: JSON.stringify(["share", tenant]) },

@@ -131,6 +131,8 @@ export class SnapshotReader {
     const { from, through, shards = [], memory, pass } = select;
     const { ring } = this.#deps;
     const copySets = countCopySets(this.#deps);
+    const minUnlisted = Math.max(1, FAST_PATHS.unlistedStreams.thresholds.minStreams);
+    const { onUnlisted, directRuns } = hints;
     const opening = {
       release: release!,
       selector: buildLogQuery(select, hints),
@@ -140,9 +142,9 @@ export class SnapshotReader {
       through,
       shards,
       pass: pass && { ...pass, maxStreams: Math.ceil(pass.maxStreams / copySets) },
-      minUnlisted: hints.onUnlisted
-        ? Math.max(1, FAST_PATHS.unlistedStreams.thresholds.minStreams)
-        : 0,
+      minUnlisted: onUnlisted ? minUnlisted : 0,
+      directRuns: onUnlisted &&
+        directRuns && { ...directRuns, minStreams: Math.max(minUnlisted, directRuns.minStreams) },
     };
     const request = hints.page && {
       limit: Number.isFinite(hints.page.limit) ? hints.page.limit : 0,

@@ -35,6 +35,7 @@ import {
   Unavailable,
 } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
+import { StreamOutlines } from "../../model/stream-outlines.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type {
   BlockHandle,
@@ -71,8 +72,8 @@ export interface Listing {
    */
   readonly owned: ReadonlyMap<number, StreamDescription>;
   readonly status: ReplicaStatus | undefined;
+  readonly outlines: StreamOutlines;
   /** These are still encoded, since most are looked at only once. */
-  readonly outlines: readonly Uint8Array[];
   readonly flushed: readonly Uint8Array[];
   /** The first lines of the owned streams, if they were requested. */
   readonly page: Promise<Page> | undefined;
@@ -148,26 +149,28 @@ export class Snapshot implements RemoteReader {
   async open(opening: Request["opening"], page: PageRequest | undefined): Promise<Listing> {
     const owned = this.#owned;
     const encodedSummaries: Uint8Array[] = [];
-    const outlines: Uint8Array[] = [];
+    const encodedOutlines: Uint8Array[] = [];
     const flushed: Uint8Array[] = [];
     const keep = (list: Uint8Array[], encoded: Uint8Array) => {
       this.#deps.memory?.reserve(LIST_MEMORY_FACTOR * encoded.length);
       if (encoded.length > 0) list.push(encoded.slice());
     };
     let summaries: CopySummaries;
+    let outlines: StreamOutlines;
     let status: ReplicaStatus | undefined;
     this.#send({ opening, page });
     try {
       await this.#receive(Infinity, (response) => {
         if (response.tooManyStreams > 0) throw new TooManyStreams(response.tooManyStreams);
         keep(encodedSummaries, response.summaries);
-        keep(outlines, response.outlines);
+        keep(encodedOutlines, response.outlines);
         keep(flushed, response.flushed);
         this.#addStreams(response, owned);
         status ??= response.status;
         this.#maxMissed += Math.floor(response.heldStreams / HELD_STREAMS_PER_KEEPALIVE);
       });
       summaries = decodeSummaries(encodedSummaries);
+      outlines = StreamOutlines.decode(encodedOutlines);
     } catch (error) {
       this.close();
       throw error;
@@ -195,9 +198,18 @@ export class Snapshot implements RemoteReader {
    * partial result.
    */
   collect(work: Uint8Array, windows: readonly StreamWindow[]): Promise<Uint8Array> {
+    return this.#collect({ work }, windows);
+  }
+
+  /** Like `collect`, for all lines of the outlined streams in a bitmap of positions. */
+  collectOutlined(work: Uint8Array, positions: Int32Array): Promise<Uint8Array> {
+    return this.#collect({ work, outlined: new Uint8Array(positions.buffer) }, []);
+  }
+
+  #collect(request: Request, windows: readonly StreamWindow[]): Promise<Uint8Array> {
     return this.#exchange(async () => {
       const out = new ByteWriter();
-      this.#send({ work }, windows);
+      this.#send(request, windows);
       await this.#receive(this.#maxMissed, ({ result }) => {
         if (out.size + result.length > MAX_PARTIAL_RESULT_BYTES)
           throw new Corrupt(`a partial result has more than ${MAX_PARTIAL_RESULT_BYTES} bytes`);

@@ -21,6 +21,7 @@ import {
   EPOCH,
   isSameMatrix,
   MEMORY,
+  push,
   runRangeQuery,
   SECOND,
 } from "../../server/routes/testing/storage-layouts.ts";
@@ -42,6 +43,9 @@ const METRIC_QUERIES = [
   'last_over_time({app="x"} | logfmt | unwrap n [20s]) by (pod)',
 ];
 const LOG_QUERIES = ['{app="x"}', '{app="x"} |= "error"', '{app="x"} | logfmt | n > 300'];
+/** Longer than any wait of the in-memory index. */
+const INDEX_WAIT_MS = 61_000;
+const BY_RUNS = "unlistedStreams.minStreams=1,directRuns.cachedMinStreams=0";
 
 afterEach(() => configureFastPaths(""));
 
@@ -69,7 +73,15 @@ async function setUp(replicas: readonly Replica[], options: ReplicaOptions = {})
   const memory = createQueryMemory(new MemoryBudget(256 << 20), clock);
   const createQuerier = (wrapped: LogSource = source) =>
     new Querier({ sources: [wrapped], limits: { forTenant: () => limits }, clock, search, memory });
-  return { ingesters, source, createQuerier };
+  const members = ingesters.members.map(({ ingester }) => ingester);
+  const pushToAll = async (entries: readonly TestEntry[]) => {
+    for (const ingester of members) await push(ingester, entries, { keepsPushOrder: true });
+  };
+  const index = async () => {
+    await clock.advance(INDEX_WAIT_MS);
+    for (const { liveIndex } of members) await liveIndex!.update();
+  };
+  return { ingesters, members, bucket, source, createQuerier, pushToAll, index };
 }
 
 const toEqualReplicas = (entries: readonly TestEntry[], flushes: number[] = []) =>
@@ -115,6 +127,85 @@ test("results are exact with missing, repeated, late and flushed lines, also in 
   }
   const { unlistedStreams = 0, streamPasses = 0 } = takeFastPathUses();
   assert.ok(unlistedStreams > 20 && streamPasses > 20, `${unlistedStreams}, ${streamPasses}`);
+});
+
+test("results are exact if small indexed streams are read by their runs", async () => {
+  takeFastPathUses();
+  for (let seed = 1; seed <= rounds(8); seed++) {
+    const random = new Random(seed);
+    const entries = generateEntries(random, 60);
+    const indexed = [...entries];
+    const newest = indexed.splice(random.int(200, entries.length));
+    const late = indexed.splice(random.int(0, indexed.length), random.pick([0, 20]));
+    const replicas =
+      seed % 3 === 0
+        ? randomReplicas(indexed, random)
+        : toEqualReplicas(indexed, seed % 3 === 1 ? [] : [random.int(1, indexed.length)]);
+    const { ingesters, createQuerier, pushToAll, index } = await setUp(replicas, {
+      sliceBytes: 1 << 20,
+    });
+    await index();
+    await pushToAll([...late, ...newest]);
+    const querier = createQuerier();
+    const reference = await createLayoutQuerier(entries, MEMORY);
+    for (const query of [...METRIC_QUERIES, ...LOG_QUERIES]) {
+      const start = EPOCH + BigInt(random.pick([0, 9e9, random.int(0, 2e9)]));
+      const request = {
+        start,
+        end: start + BigInt(random.int(5, 61)) * SECOND,
+        limit: random.pick([1, 10, 100, 1000]),
+        direction: random.pick(["forward", "backward"] as const),
+      };
+      configureFastPaths("directRuns=off");
+      const expected = await runRangeQuery(reference, query, request);
+      const maxRows = random.pick([10, 64]);
+      configureFastPaths(
+        `${BY_RUNS},directRuns.maxRows=${maxRows},directRuns.cachedMaxRows=${maxRows}`,
+      );
+      const actual = await runRangeQuery(querier, query, request);
+      if (expected.kind === "matrix")
+        assert.ok(isSameMatrix(actual, expected), `${seed}: ${query}`);
+      else assert.deepEqual(actual, expected, `${seed}: ${query}`);
+      await ingesters.clock.advance(600);
+    }
+  }
+  assert.ok(takeFastPathUses().directRuns! > 50);
+});
+
+test("a stream that is listed by its runs is still read after a late line or a flush", async () => {
+  const entries = generateEntries(new Random(4), 30);
+  const lateLines = entries.map((entry) => ({ ...entry, time: entry.time + 1n, line: "late" }));
+  const reference = await createLayoutQuerier(entries, MEMORY);
+  const query = 'sum(bytes_over_time({app="x"} |~ "n=.*1 " [7s]))';
+  const expected = await runRangeQuery(reference, query, {});
+  configureFastPaths(BY_RUNS);
+  for (const isFlushed of [false, true]) {
+    const cluster = await setUp(toEqualReplicas(entries), {
+      sliceBytes: 1 << 20,
+      settings: { chunkEncoding: "snappy", chunkBlockSize: 300, indexVisibilityDelayMs: 0 },
+    });
+    await cluster.index();
+    const flushAndRelease = async () => {
+      for (const ingester of cluster.members) {
+        const flusher = ingester.createFlusher(cluster.bucket);
+        await flusher.sweep({ force: true });
+        await flusher.sweep({ force: true });
+        assert.equal([...ingester.instances().chunks()].length, 0);
+      }
+    };
+    let listings = 0;
+    const changeAfterListing: LogSource["streams"] = async (select, hints) => {
+      const streams = await cluster.source.streams(select, hints);
+      if (listings++ === 0) await (isFlushed ? flushAndRelease() : cluster.pushToAll(lateLines));
+      return streams;
+    };
+    takeFastPathUses();
+    const querier = cluster.createQuerier({ ...cluster.source, streams: changeAfterListing });
+    assert.deepEqual(await runRangeQuery(querier, query, {}), expected);
+    assert.ok(takeFastPathUses().directRuns! > 0);
+    // An ingester repeats its own scan, unless the lines are gone.
+    assert.equal(listings, isFlushed ? 2 : 1);
+  }
 });
 
 test("a query gets few labels and lists once, also for a shard or beside another day's delete", async () => {

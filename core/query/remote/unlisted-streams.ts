@@ -4,11 +4,11 @@
  * streams the querier gets no labels and builds no spans, which would cost more than scanning them.
  */
 
-import { decodeOutlines } from "../../cluster/rpc/snapshot.ts";
 import { checkPassSize, hashLabels32 } from "../../lib/labels/stream-pass.ts";
 import { groupBy } from "../../model/maps.ts";
-import { msToNs, nsToMsCeil } from "../../model/time.ts";
-import type { ReadHints, Span, StreamSpans, UnlistedStreams } from "../../ports/log-source.ts";
+import { msToNs, nsToMsCeil, startOfMs } from "../../model/time.ts";
+import type { ReadHints, StreamSpans, UnlistedStreams } from "../../ports/log-source.ts";
+import { addRange, hasRow, newBitmap } from "../../storage/segment/row-set.ts";
 import type { ChosenCopies } from "./choose-copies.ts";
 import { extendPages, reachLimit } from "./pages.ts";
 import type { Listing } from "./snapshot.ts";
@@ -80,37 +80,40 @@ function separate(
   confirmed: readonly number[],
   storedByHash: ReadonlyMap<number, readonly StreamSpans[]>,
 ) {
-  const isConfirmed = new Uint8Array(listing.summaries.length);
-  for (const position of confirmed) isConfirmed[position] = 1;
+  const { snapshot, summaries, outlines } = listing;
+  const isConfirmed = newBitmap(summaries.length);
+  for (const position of confirmed) addRange(isConfirmed, position, position + 1);
   const overlapping: number[] = [];
-  const disjoint: number[] = [];
+  const disjoint = newBitmap(summaries.length);
   const total = { count: 0, lineBytes: 0, minMs: Infinity, maxMs: -Infinity };
-  for (const { position, hash32, minMs, maxMs, lineBytes } of decodeOutlines(listing.outlines)) {
-    if (isConfirmed[position] !== 1) continue;
-    const stored = storedByHash.get(hash32);
-    if (stored?.some(({ spans }) => spans.some((span) => overlaps(span, minMs, maxMs)))) {
+  for (let index = 0; index < outlines.length; index++) {
+    const position = outlines.position(index);
+    if (!hasRow(isConfirmed, position)) continue;
+    const minMs = outlines.minMs(index);
+    const maxMs = outlines.maxMs(index);
+    const stored = storedByHash.get(outlines.hash32(index));
+    if (stored !== undefined && overlapsAny(stored, minMs, maxMs)) {
       overlapping.push(position);
       continue;
     }
-    disjoint.push(position);
+    addRange(disjoint, position, position + 1);
     if (stored === undefined) total.count++;
-    total.lineBytes += lineBytes;
+    total.lineBytes += outlines.lineBytes(index);
     total.minMs = Math.min(total.minMs, minMs);
     total.maxMs = Math.max(total.maxMs, maxMs);
   }
-  if (disjoint.length === 0) return { listing, overlapping };
   const { count, lineBytes, minMs, maxMs } = total;
-  const bounds = { minTime: msToNs(minMs - 1) + 1n, maxTime: msToNs(maxMs) };
-  return {
-    listing,
-    overlapping,
-    disjoint: toUnlisted(listing, disjoint, { count, lineBytes, ...bounds }),
-  };
+  if (minMs > maxMs) return { listing, overlapping };
+  const bounds = { minTime: startOfMs(minMs), maxTime: msToNs(maxMs) };
+  const collect = (work: Uint8Array) => snapshot.collectOutlined(work, disjoint);
+  return { listing, overlapping, disjoint: { count, lineBytes, ...bounds, collect } };
 }
 
 /** Rows of one millisecond are always aggregated in one place, since their order may matter. */
-function overlaps({ minTime, maxTime }: Span, minMs: number, maxMs: number): boolean {
-  return nsToMsCeil(maxTime) >= minMs && nsToMsCeil(minTime) <= maxMs;
+function overlapsAny(stored: readonly StreamSpans[], minMs: number, maxMs: number): boolean {
+  return stored.some(({ spans }) =>
+    spans.some((span) => nsToMsCeil(span.maxTime) >= minMs && nsToMsCeil(span.minTime) <= maxMs),
+  );
 }
 
 /** For a scan with a page. Throws TooManyStreams. */

@@ -283,10 +283,15 @@ export class UnflushedChunk {
     }
   }
 
-  /** Frees the buffer. Existing handles stay valid, but no new one may be requested. */
+  /** Frees the buffer. Existing handles stay valid; for new ones, see `isReadable`. */
   release(): void {
     this.#state = "released";
     if (this.#buffer !== undefined) releaseBlocks(this.#buffer);
+  }
+
+  /** Whether handles may be requested. Only compressed blocks are freed by `release`. */
+  get isReadable(): boolean {
+    return this.#state !== "released" || this.bufferedBlocks === 0;
   }
 
   #ensureBuffer(): ChunkBuilder {

@@ -11,19 +11,21 @@ import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { StreamSpans, StreamWindow } from "../../../ports/log-source.ts";
 import { createLeafRuns, packResult } from "../operators/partial-aggregate.ts";
-import { decodeFragment, encodeMessage, MAX_PARTIAL_RESULT_BYTES } from "../plan/message.ts";
-import { planMetricScan } from "../plan/physical.ts";
+import { encodeMessage, MAX_PARTIAL_RESULT_BYTES } from "../plan/message.ts";
+import type { MetricScan } from "../plan/physical.ts";
 import { createBudget } from "../runtime/budget.ts";
 import type { QueryMemory } from "../runtime/query-memory.ts";
 import { aggregateSpans } from "../scan/aggregate-scan.ts";
+import { splitOffDirectRuns } from "../scan/direct-runs.ts";
 import type { PartialResultCache } from "../scan/partial-results.ts";
 import { byLow, clipSpan } from "../scan/scan-order.ts";
 import type { SpansInOrder } from "./partition.ts";
 import type { TaskWorkers } from "./tasks.ts";
 
 export interface PushdownOptions {
-  /** The available streams. `StreamWindow.stream` is an index into this list. */
-  readonly streams: readonly StreamSpans[];
+  readonly getStream: (window: StreamWindow) => StreamSpans;
+  /** Further streams, which are aggregated whole. Their spans are disjoint, and may be direct runs. */
+  readonly indexed?: readonly StreamSpans[];
   /** The statistics to which stored spans add. They become part of the result. */
   readonly stats?: ScanStats;
   readonly workers: TaskWorkers;
@@ -37,31 +39,38 @@ export interface PushdownOptions {
   readonly signal: AbortSignal;
 }
 
+const WINDOWS_PER_STEP = 64;
+
 /**
- * Runs an encoded plan fragment over the windows (time ranges of streams), and returns the encoded
- * partial result.
+ * Runs a plan over the windows (time ranges of streams), and returns the encoded partial result.
  */
 export async function aggregateWindows(
-  encoded: Uint8Array,
+  plan: MetricScan,
   windows: readonly StreamWindow[],
   options: PushdownOptions,
 ): Promise<Uint8Array> {
   const { workers, cache, search, clock } = options;
-  const plan = planMetricScan(decodeFragment(encoded));
   const maxMemoryBytes = Math.min(options.maxMemoryBytes || Infinity, MAX_PARTIAL_RESULT_BYTES);
   const pacer = new Pacer(clock, options.signal);
   // Windows do not overlap, so each can be scanned as a separate stream.
   const streams: SpansInOrder[] = [];
-  for (const { stream: index, minTime: low, maxTime: high } of windows) {
-    const { stream, spans } = options.streams[index]!;
+  for (const window of windows) {
+    const { minTime: low, maxTime: high } = window;
+    const { stream, spans } = options.getStream(window);
     const clippedSpans = spans.flatMap((span, age) => {
       const chunk = span.kind === "stored" ? span.located : undefined;
       const { minTime, maxTime } = chunk ?? span;
       return clipSpan({ span, age, low: minTime, high: maxTime, chunk }, { low, high });
     });
     streams.push({ stream, spans: clippedSpans.sort(byLow) });
-    await pacer.step();
+    if (streams.length % WINDOWS_PER_STEP === 0) await pacer.step();
   }
+  const { direct, others } = splitOffDirectRuns([options.indexed ?? []], { areDisjoint: true });
+  for (const { stream, span, age } of others)
+    streams.push({
+      stream,
+      spans: [{ span: span!, age, low: span!.minTime, high: span!.maxTime }],
+    });
   const aggregate = async (memory: MemoryReservation) => {
     // The scan must see the spans' warnings, or it would cache an incomplete result.
     const stats = { ...newScanStats(), warnings: options.stats?.warnings ?? [] };
@@ -70,7 +79,8 @@ export async function aggregateWindows(
     const leaves = createLeafRuns(plan, createBudget(maxMemoryBytes, memory));
     const context = { stats, signal, search, clock, memory };
     try {
-      await aggregateSpans(streams, plan, leaves, context, { workers, maxMemoryBytes, cache });
+      const scanOptions = { workers, maxMemoryBytes, cache };
+      await aggregateSpans({ streams, direct }, plan, leaves, context, scanOptions);
     } finally {
       controller.abort();
     }

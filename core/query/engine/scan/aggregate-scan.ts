@@ -107,30 +107,30 @@ export async function aggregateSources(
     streams = await groupByStream(inputs, plan, context);
   }
   context.stats.streams += streams.length + directOnlyStreams;
-  if (options.cache === undefined)
-    return await scanSpans(streams, plan, leaves, context, options, index, direct);
-  await aggregateSpans(streams, plan, leaves, context, options, index);
-  if (direct.length === 0) return;
-  // The cache has now stored the state of the leaves, which must not include direct runs.
-  const directIndex = createIndexScan(plan, leaves, context, options);
-  await scanSpans([], plan, leaves, context, options, directIndex, direct);
+  await aggregateSpans({ streams, direct }, plan, leaves, context, options, index);
 }
 
 /**
- * Aggregates the spans into `leaves`. After a failure, the caller must abort the signal to stop the
- * remaining tasks.
+ * Aggregates spans and direct runs into `leaves`. After a failure, the caller must abort the signal to
+ * stop the remaining tasks.
  */
 export async function aggregateSpans(
-  streamSpans: readonly SpansInOrder[],
+  { streams, direct }: { streams: readonly SpansInOrder[]; direct: readonly StreamSpans[] },
   plan: MetricScan,
   leaves: readonly LeafRun[],
   context: ScanContext,
   options: AggregateOptions,
   index = createIndexScan(plan, leaves, context, options),
 ): Promise<void> {
-  const scan = (streams: readonly SpansInOrder[]) =>
-    scanSpans(streams, plan, leaves, context, options, index);
-  await aggregateWithCache(streamSpans, { plan, leaves, cache: options.cache, scan }, context);
+  if (options.cache === undefined)
+    return await scanSpans(streams, plan, leaves, context, options, index, direct);
+  const scan = (uncached: readonly SpansInOrder[]) =>
+    scanSpans(uncached, plan, leaves, context, options, index);
+  await aggregateWithCache(streams, { plan, leaves, cache: options.cache, scan }, context);
+  if (direct.length === 0) return;
+  // The cache has now stored the state of the leaves, which must not include direct runs.
+  const directIndex = createIndexScan(plan, leaves, context, options);
+  await scanSpans([], plan, leaves, context, options, directIndex, direct);
 }
 
 function createIndexScan(

@@ -312,7 +312,7 @@ function planRead(target: ScanTarget, pieces: Piece[]): ChunkRead | undefined {
     return { target, pieces, lineBytes, bytes: taskInputBytes(span), fetch };
   }
   if (span?.kind !== "memory") return undefined;
-  const { runs } = span.indexed!;
+  const runs: readonly IndexedRows[] = span.indexed!.runs;
   pieces.sort((a, b) => runs.indexOf(a.run) - runs.indexOf(b.run));
   const selection = runs.map((run) =>
     pieces.find((piece) => piece.run === run)?.rows.map((row) => row - run.firstRow),

@@ -1,5 +1,5 @@
 /**
- * A fast path for metric queries over very many small streams in the local ingester. Grouping,
+ * A fast path for metric queries over very many small streams in an ingester. Grouping,
  * clipping and deduplicating the span of a tiny chunk costs more than counting its rows. The
  * ingester can list spans that need none of that, whose runs go directly to the index scan.
  */
@@ -14,6 +14,7 @@ import type {
   Span,
   StreamSpans,
 } from "../../../ports/log-source.ts";
+import type { MetricScan } from "../plan/physical.ts";
 import type { SourceSpan } from "./scan-order.ts";
 import { listSpans } from "./scan-order.ts";
 
@@ -25,11 +26,19 @@ export function getDirectRunLimits(usesCache: boolean): ReadHints["directRuns"] 
     : { minStreams: 0, maxChunkRows: maxRows };
 }
 
+/** Direct runs cannot be scanned if the index is bypassed. */
+export function allowsDirectRuns({ consumers }: MetricScan): boolean {
+  return consumers.every(({ textReason }) => textReason === undefined);
+}
+
 /**
  * Separates the spans of one direct listing that overlap no other span, and so have no duplicates.
  * Each element of `direct` has one span. It is usually the source's own object, to save allocating.
  */
-export function splitOffDirectRuns(sources: readonly (readonly StreamSpans[])[]) {
+export function splitOffDirectRuns(
+  sources: readonly (readonly StreamSpans[])[],
+  { areDisjoint = false } = {},
+) {
   const candidates: StreamSpans[] = [];
   let listing: object | undefined;
   const isDirect = (span: Span) => {
@@ -54,6 +63,7 @@ export function splitOffDirectRuns(sources: readonly (readonly StreamSpans[])[])
   };
   const others = listSpans(sources.map(takeCandidates));
   if (candidates.length > 0) FAST_PATHS.directRuns.uses++;
+  if (areDisjoint) return { direct: candidates, others, directOnlyStreams: 0 };
   return resolveOverlaps(candidates, others);
 }
 

@@ -11,6 +11,7 @@ import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { countsBytes } from "../../../logql/syntax/ast.ts";
 import { type StreamId, sumRows } from "../../../model/block.ts";
 import { addTextReason } from "../../../model/stats.ts";
+import { nsToMsCeil } from "../../../model/time.ts";
 import type {
   ChunkIndex,
   ChunkKey,
@@ -21,7 +22,7 @@ import type {
   RowSet,
   Timestamps,
 } from "../../../ports/chunk-index.ts";
-import type { StreamSpans } from "../../../ports/log-source.ts";
+import type { MsBounds, StreamSpans } from "../../../ports/log-source.ts";
 import { countRows, hasRow, intersect, union } from "../../../storage/segment/row-set.ts";
 import { ColumnAggregator } from "../operators/columns/aggregate.ts";
 import type { ColumnBatch } from "../operators/columns/column-pipeline.ts";
@@ -395,15 +396,18 @@ class SearchUnitBuilder {
   }
 
   addTargets(targets: readonly ScanTarget[], timeRange: ScanBounds | undefined): void {
+    const rangeMs = timeRange ? toMsBounds(timeRange) : { firstMs: -Infinity, lastMs: Infinity };
     for (const target of targets) {
       const variant = this.#getVariant(target.stream);
-      const { chunk, span, extent: range = timeRange } = target;
+      const { chunk, span } = target;
       if (chunk !== undefined) {
         addRun(variant, target, chunk);
       } else if (span?.kind === "memory" && span.indexed !== undefined) {
-        for (const run of span.indexed.runs) {
-          const isOutside = range && (run.maxTime < range.low || run.minTime > range.high);
-          if (!isOutside) addRun(variant, target, run);
+        const { firstMs, lastMs } = (target.extent && toMsBounds(target.extent)) ?? rangeMs;
+        const { runs } = span.indexed;
+        for (let index = 0; index < runs.length; index++) {
+          const run = runs[index]!;
+          if (run.lastMs >= firstMs && run.firstMs <= lastMs) addRun(variant, target, run);
         }
       }
     }
@@ -441,16 +445,9 @@ class SearchUnitBuilder {
   #findVariant(stream: StreamId): PredicateVariant {
     // The key lists the stream's label names that the query filters on.
     let key = "";
-    const labels = this.#mayHaveFilteredName(stream) ? stream.labels : [];
+    const labels = stream.pickLabels?.(this.#filteredNames) ?? stream.labels;
     for (const label of labels) if (this.#filteredNames.has(label[0])) key += `${label[0]},`;
     return this.#variants.get(key) ?? this.#addVariant(key, labels);
-  }
-
-  /** Searching the text of deferred labels is much faster than parsing them. */
-  #mayHaveFilteredName({ deferredText }: StreamId): boolean {
-    if (deferredText === undefined) return true;
-    for (const name of this.#filteredNames) if (deferredText.includes(name)) return true;
-    return false;
   }
 
   #addVariant(key: string, labels: StreamId["labels"]): PredicateVariant {
@@ -462,6 +459,10 @@ class SearchUnitBuilder {
     this.#variants.set(key, variant);
     return variant;
   }
+}
+
+function toMsBounds({ low, high }: ScanBounds): MsBounds {
+  return { firstMs: nsToMsCeil(low), lastMs: nsToMsCeil(high) };
 }
 
 function addRun(

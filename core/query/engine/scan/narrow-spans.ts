@@ -82,7 +82,8 @@ export class SpanNarrower {
     const { firstMs, lastMs } = findBounds(run, rows, timestamps);
     selection.firstMs = Math.min(selection.firstMs, firstMs);
     selection.lastMs = Math.max(selection.lastMs, lastMs);
-    selection.rows[span.indexed!.runs.indexOf(run)] =
+    const runs: readonly IndexedRows[] = span.indexed!.runs;
+    selection.rows[runs.indexOf(run)] =
       rows === "all" ? Array.from({ length: run.rows }, (_, row) => row) : rows;
     this.#memoryRows.set(target, selection);
   }

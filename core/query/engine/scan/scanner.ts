@@ -34,7 +34,7 @@ import { hasReusablePanes } from "../plan/reusable-panes.ts";
 import type { ScanContext, Scanner, ScanRequest } from "../runtime/context.ts";
 import { readInPasses } from "../runtime/stream-passes.ts";
 import { type AggregateOptions, aggregatePart, aggregateSources } from "./aggregate-scan.ts";
-import { getDirectRunLimits } from "./direct-runs.ts";
+import { allowsDirectRuns, getDirectRunLimits } from "./direct-runs.ts";
 import { mayExtract } from "./extracted-scan.ts";
 import { createIdFilter } from "./id-filter.ts";
 import { IndexScan, locateChunks } from "./index-scan.ts";
@@ -87,7 +87,14 @@ export class SourceScanner implements Scanner {
     const { context, cancel } = createCancellableContext(parentContext);
     const findSpans = async (hints: ReadHints) => {
       const allowsUnlisted = context.allowsPushdown === true && endsWithPage(request);
-      const { found, unlisted } = await this.#findSpans(select, hints, context, allowsUnlisted);
+      // Such a scan reads few of its chunks, and is repeated without pushdown if one has changed.
+      const directRuns = allowsUnlisted ? getDirectRunLimits(true) : undefined;
+      const { found, unlisted } = await this.#findSpans(
+        select,
+        { ...hints, directRuns },
+        context,
+        allowsUnlisted,
+      );
       return listSpans([...found, unlisted.map(createBarrier)]);
     };
     try {
@@ -181,7 +188,7 @@ export class SourceScanner implements Scanner {
     const workers = this.#getWorkers(context);
     const { maxMemoryBytes = 0 } = this.#options;
     const { allowsPushdown } = context;
-    const needsText = plan.consumers.some(({ textReason }) => textReason !== undefined);
+    const needsText = !allowsDirectRuns(plan);
     const locatesChunks = !needsText || (cache !== undefined && plan.consumers.every(mayExtract));
     const select = { matchers, from, through, pass, lease: new BufferLease() };
     const hints = {

@@ -49,9 +49,10 @@ interface LinesResponse {
   readonly isLast?: boolean;
 }
 
-interface PageOutcome {
-  /** The streams that have lines in the page. */
-  readonly positions: ReadonlySet<number>;
+type GetStream = (window: StreamWindow) => StreamSpans;
+
+interface PageRows {
+  readonly byPosition: ReadonlyMap<number, readonly PageRow[]>;
   /** Set if lines remain from this time on. `isFull` if the page has reached `maxBytes`. */
   readonly end: { readonly time: bigint; readonly isFull: boolean } | undefined;
 }
@@ -65,62 +66,62 @@ const NO_LABELS = groupingForLabels([]);
 
 export class SnapshotLines {
   readonly #scan: LineScan;
-  readonly #streams: readonly StreamSpans[];
   readonly #deps: Deps;
   readonly #pacer: Pacer;
   /** The spans of the fetched streams, without the rows that the index rules out. */
   readonly #narrowed = new Map<StreamId, readonly Span[]>();
   #fetchPipeline: LinePipeline | undefined;
 
-  /** A window's `stream` is a position in `streams`. */
-  constructor(scan: LineScan, streams: readonly StreamSpans[], deps: Deps) {
+  constructor(scan: LineScan, deps: Deps) {
     this.#scan = scan;
-    this.#streams = streams;
     this.#deps = deps;
     this.#pacer = new Pacer(deps.clock, scan.select.signal);
   }
 
   /** Runs the same ordered scan as a single process does. */
-  async *page(
+  async readPage(
     windows: readonly StreamWindow[],
+    getStream: GetStream,
     page: Page,
-  ): AsyncGenerator<LinesResponse, PageOutcome> {
+  ): Promise<PageRows> {
     const { memory } = this.#deps;
-    const read = (reservation: MemoryReservation) => this.#readPage(windows, page, reservation);
+    const streams = windows.map((window) => clipStream(getStream(window), window, page));
+    const read = (reservation: MemoryReservation) => this.#readRows(streams, page, reservation);
     const { rows, end } = await (memory?.runPart(read, this.#scan.select.signal) ??
       read(unlimitedMemory()));
     const byStream = new Map<StreamId, PageRow[]>();
     if (this.#scan.direction === "backward") rows.reverse();
     for (const row of rows)
       if (row.time !== end?.time) getOrInsert(byStream, row.stream, () => []).push(row);
-    const batch = new RowBatch();
-    const positions = new Set<number>();
-    for (const { stream: position } of byStream.size > 0 ? windows : []) {
-      const { stream } = this.#streams[position]!;
+    const byPosition = new Map<number, PageRow[]>();
+    for (let index = 0; byStream.size > 0 && index < windows.length; index++) {
+      const { stream } = streams[index]!;
       const streamRows = byStream.get(stream);
       if (streamRows === undefined) continue;
       byStream.delete(stream);
-      positions.add(position);
-      const block = toBlock(streamRows);
-      yield* batch.add(position, block, Uint32Array.from(streamRows.keys()));
+      byPosition.set(windows[index]!.stream, streamRows);
     }
-    if (positions.size > 0) yield batch.take();
-    return { positions, end };
+    return { byPosition, end };
   }
 
   /**
    * Sends each window's rows, block by block in the scan's direction. Once a window has reached
    * `maxBytes`, its remaining blocks are only listed.
    */
-  async *fetch(windows: readonly StreamWindow[], maxBytes: number): AsyncGenerator<LinesResponse> {
+  async *fetch(
+    windows: readonly StreamWindow[],
+    getStream: GetStream,
+    maxBytes: number,
+  ): AsyncGenerator<LinesResponse> {
     const { select, log, direction } = this.#scan;
-    await this.#narrow(windows);
+    const streams = windows.map(getStream);
+    await this.#narrow(streams);
     const context = { ...this.#deps, signal: select.signal };
     this.#fetchPipeline ??= new LinePipeline(log, context, NO_LABELS);
     const batch = new RowBatch();
     const unsent: SizedStreamWindow[] = [];
     for (const [index, window] of windows.entries()) {
-      const { stream } = this.#streams[window.stream]!;
+      const { stream } = streams[index]!;
       const spans = this.#narrowed.get(stream)!;
       const pieces = maxBytes === 0 ? [window] : await listPieces(spans, window);
       if (direction === "backward") pieces.reverse();
@@ -143,14 +144,11 @@ export class SnapshotLines {
   }
 
   /** `end` is the timestamp of the last row, unless there are no more. */
-  async #readPage(windows: readonly StreamWindow[], page: Page, memory: MemoryReservation) {
+  async #readRows(streams: StreamSpans[], page: Page, memory: MemoryReservation) {
     const { select, log, direction } = this.#scan;
     const { clock, search, workers } = this.#deps;
     const { tenant, matchers, signal } = select;
     const { from, through } = page;
-    const streams = windows.map((window) =>
-      clipStream(this.#streams[window.stream]!, window, page),
-    );
     const scanner = new SourceScanner(tenant, [{ streams: async () => streams }], { workers });
     const context = { scanner, search, clock, signal, memory, stats: newScanStats() };
     const consumer = planLogScan(log);
@@ -176,14 +174,22 @@ export class SnapshotLines {
     return { rows, end: undefined };
   }
 
-  async #narrow(windows: readonly StreamWindow[]): Promise<void> {
-    const all = new Set(windows.map(({ stream }) => this.#streams[stream]!));
-    const streams = [...all].filter(({ stream }) => !this.#narrowed.has(stream));
+  async #narrow(all: readonly StreamSpans[]): Promise<void> {
+    const streams = [...new Set(all)].filter(({ stream }) => !this.#narrowed.has(stream));
     for (const { stream } of streams) this.#narrowed.set(stream, []);
     const { log, select } = this.#scan;
     for (const { stream, spans } of await narrowByIndex(streams, log, select, this.#deps))
       this.#narrowed.set(stream, spans);
   }
+}
+
+/** Returns the positions of the streams that have lines in the page, and its end. */
+export function* sendPage({ byPosition, end }: PageRows) {
+  const batch = new RowBatch();
+  for (const [position, rows] of byPosition)
+    yield* batch.add(position, toBlock(rows), Uint32Array.from(rows.keys()));
+  if (byPosition.size > 0) yield batch.take();
+  return { positions: new Set(byPosition.keys()), end };
 }
 
 /** Returns disjoint windows of about one block each, which cover the lines within a window. */

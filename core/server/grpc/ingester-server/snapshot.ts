@@ -8,16 +8,13 @@ import { getCallTenant } from "../../../cluster/rpc/call-metadata.ts";
 import type { MessageInit } from "../../../cluster/rpc/message.ts";
 import {
   decodeWindows,
-  encodeOutlines,
   encodeStreams,
   KEEPALIVE_INTERVAL_MS,
   MESSAGE_BYTES,
-  OUTLINE_BYTES,
   type SNAPSHOT_RESPONSE,
   SNAPSHOTS_BUSY,
   type SnapshotRequest,
   type StreamDescription,
-  type StreamOutline,
   WINDOW_BYTES,
 } from "../../../cluster/rpc/snapshot.ts";
 import type { Ingester } from "../../../ingest/ingester/ingester.ts";
@@ -32,9 +29,18 @@ import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
 import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
 import { SUMMARY_BYTES } from "../../../model/digests.ts";
-import { BadRequest, MemoryExhausted, TooManyStreams, Unavailable } from "../../../model/errors.ts";
+import {
+  BadRequest,
+  MemoryExhausted,
+  ReaderLost,
+  TooManyStreams,
+  Unavailable,
+} from "../../../model/errors.ts";
+import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { FLUSHED_BYTES, NO_FLUSHED_CHUNKS } from "../../../model/flushed-chunks.ts";
-import { nsToMsCeil } from "../../../model/time.ts";
+import { joinRecords } from "../../../model/records.ts";
+import { OUTLINE_BYTES } from "../../../model/stream-outlines.ts";
+import { msToNs, nsToMsCeil, startOfMs } from "../../../model/time.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Select, StreamSpans, StreamWindow } from "../../../ports/log-source.ts";
 import type { ServerCallContext } from "../../../ports/rpc.ts";
@@ -42,10 +48,13 @@ import {
   aggregateWindows,
   type PushdownOptions,
 } from "../../../query/engine/exchange/pushdown-server.ts";
-import { decodeMessage } from "../../../query/engine/plan/message.ts";
+import { decodeFragment, decodeMessage } from "../../../query/engine/plan/message.ts";
+import { planMetricScan } from "../../../query/engine/plan/physical.ts";
+import { allowsDirectRuns } from "../../../query/engine/scan/direct-runs.ts";
 import type { PartialResultRegion } from "../../../query/engine/scan/partial-results.ts";
 import { widenToWholeMs } from "../../../query/engine/scan/scan-order.ts";
 import { encodeDigests } from "../../../storage/segment/digests.ts";
+import { hasRow } from "../../../storage/segment/row-set.ts";
 import { compileShards } from "../../../storage/store/index/shard.ts";
 import type { IngesterQueryDeps } from "./scope.ts";
 import {
@@ -53,7 +62,7 @@ import {
   NOT_COUNTED,
   type SnapshotAdmission,
 } from "./snapshot-admission.ts";
-import { SnapshotLines } from "./snapshot-lines.ts";
+import { SnapshotLines, sendPage } from "./snapshot-lines.ts";
 
 export type Response = MessageInit<typeof SNAPSHOT_RESPONSE>;
 
@@ -94,7 +103,7 @@ export async function* serveSnapshot(
   const memory = deps.memory?.createReservation() ?? unlimitedMemory();
   let admitted = NOT_COUNTED;
   let isUnlisted = false;
-  const { pass, minUnlisted } = opening;
+  const { pass, minUnlisted, directRuns } = opening;
   const admit = (streams: number) => {
     isUnlisted = minUnlisted > 0 && streams >= minUnlisted;
     if (isUnlisted) deps.admission.checkUnlisted(streams, pass);
@@ -117,7 +126,8 @@ export async function* serveSnapshot(
       memory,
     };
     const pacer = new Pacer(deps.clock, signal);
-    const copies = await listCopies(deps.ingester, select, pacer, admit).catch((error) => {
+    const listing = listCopies(deps.ingester, select, pacer, { admit, directRuns });
+    const copies = await listing.catch((error) => {
       const isBusy = error instanceof MemoryExhausted && deps.admission.hasSeveralOpen;
       throw isBusy ? new Unavailable(SNAPSHOTS_BUSY) : error;
     });
@@ -156,10 +166,8 @@ class Snapshot {
   readonly #copies: StreamCopies;
   readonly #scan: Scan;
   readonly #deps: SnapshotDeps;
-  /** The positions of the streams that this ingester owns. */
-  readonly #owned: number[] = [];
-  /** By position, for the streams that have been read. */
-  readonly #streams: StreamSpans[] = [];
+  /** By position, for the streams whose snapshots have been read. */
+  readonly #streams: (StreamSpans | undefined)[];
   #lines: SnapshotLines | undefined;
   #aggregations = 0;
 
@@ -167,8 +175,7 @@ class Snapshot {
     this.#copies = copies;
     this.#scan = scan;
     this.#deps = deps;
-    for (let position = 0; position < copies.streams.length; position++)
-      if (copies.summaries.rank(position) === 0) this.#owned.push(position);
+    this.#streams = new Array(copies.streams.length).fill(undefined);
   }
 
   /**
@@ -178,17 +185,15 @@ class Snapshot {
   *list({ describes }: { describes: boolean }): Generator<Response> {
     const { getStatus, uploaded, ingester } = this.#deps;
     const { select, opening, isUnlisted } = this.#scan;
-    const owned = this.#owned;
-    const listed: number[] = [];
-    const unlisted: number[] = [];
-    for (const position of owned)
-      (isUnlisted && !this.#hasStoredChunk(position) ? unlisted : listed).push(position);
+    const { owned, partlyStored, outlines } = this.#copies;
+    const listed = isUnlisted ? [...partlyStored] : owned;
     // The owners of the other copies probably describe as large a part.
     const listedFraction = listed.length / Math.max(1, owned.length);
     checkPassSize(Math.floor(listedFraction * this.#copies.streams.length), opening.pass);
     const summaries = splitRecords(this.#copies.summaries.bytes, SUMMARY_BYTES);
     while (summaries.length > 1) yield { summaries: summaries.shift()! };
-    if (describes && isUnlisted) yield* this.#outline(unlisted);
+    for (const part of describes && isUnlisted ? splitRecords(outlines.bytes, OUTLINE_BYTES) : [])
+      yield { outlines: part };
     const status = getStatus?.();
     const flushed = splitRecords(
       (uploaded?.list(select) ?? NO_FLUSHED_CHUNKS).bytes,
@@ -210,15 +215,12 @@ class Snapshot {
     const share = Math.min(limit, Math.ceil(SHARE_MARGIN * limit * this.#estimateOwnedFraction()));
     const { end, positions } = yield* this.#sendPage(windows, { limit: share, maxBytes });
     const describesAll = end !== undefined && !this.#scan.isUnlisted;
-    const needed = this.#owned.filter(
-      (position) => describesAll || positions.has(position) || this.#hasStoredChunk(position),
+    const { owned, partlyStored } = this.#copies;
+    const needed = owned.filter(
+      (position) => describesAll || positions.has(position) || partlyStored.has(position),
     );
     const pageEnd = end && { time: end.time, isShare: share < limit && !end.isFull };
     yield* this.#describe(needed, { withDigests: false, last: { pageEnd } });
-  }
-
-  #hasStoredChunk(position: number): boolean {
-    return this.#copies.getChunks(position).some(({ span }) => span.storedAs !== undefined);
   }
 
   #estimateOwnedFraction(): number {
@@ -236,25 +238,7 @@ class Snapshot {
   #listOwnedWindows(): StreamWindow[] {
     const { from: minTime, through } = this.#scan.select;
     const maxTime = through - 1n;
-    return this.#owned.map((stream) => ({ stream, minTime, maxTime }));
-  }
-
-  *#outline(positions: readonly number[]): Generator<Response> {
-    const outlines: StreamOutline[] = [];
-    for (const position of positions) {
-      const chunks = this.#copies.getChunks(position);
-      if (chunks.length === 0) continue;
-      const { hash32 } = this.#copies.streams[position]!;
-      const outline = { position, hash32, minMs: Infinity, maxMs: -Infinity, lineBytes: 0 };
-      for (const { span } of chunks) {
-        outline.minMs = Math.min(outline.minMs, nsToMsCeil(span.minTime));
-        outline.maxMs = Math.max(outline.maxMs, nsToMsCeil(span.maxTime));
-        outline.lineBytes += span.lineBytes;
-      }
-      if (OUTLINE_BYTES * outlines.push(outline) >= MESSAGE_BYTES)
-        yield { outlines: encodeOutlines(outlines.splice(0)) };
-    }
-    yield { outlines: encodeOutlines(outlines) };
+    return this.#copies.owned.map((stream) => ({ stream, minTime, maxTime }));
   }
 
   async *respond(request: SnapshotRequest, windows: StreamWindow[]): AsyncGenerator<Response> {
@@ -270,13 +254,12 @@ class Snapshot {
       const last = { pageEnd: end && { time: end.time } };
       return yield* this.#describe(needed, { withDigests: false, last });
     }
-    for (const window of windows) this.#prepareRead(window);
     yield* work.length > 0
-      ? this.#aggregate(work, windows)
-      : this.#getLines().fetch(windows, maxBytes);
+      ? this.#aggregate(work, windows, request.outlined)
+      : this.#getLines().fetch(windows, this.#readSnapshot, maxBytes);
   }
 
-  #sendPage(
+  async *#sendPage(
     windows: readonly StreamWindow[],
     { limit, maxBytes, start }: Omit<PageRequest, "start"> & Partial<PageRequest>,
   ) {
@@ -284,14 +267,31 @@ class Snapshot {
     let { from, through, isBackward } = this.#scan.opening;
     if (start !== undefined && isBackward) through = start.time + 1n;
     else if (start !== undefined) from = start.time;
-    for (const window of windows) this.#prepareRead(window);
-    return this.#getLines().page(windows, { limit, maxBytes, from, through });
+    const lines = this.#getLines();
+    const page = await this.#readWithRuns((allowsRuns) => {
+      const read = (window: StreamWindow) =>
+        (allowsRuns && this.#copies.getIndexed(window.stream)) || this.#readSnapshot(window);
+      return lines.readPage(windows, read, { limit, maxBytes, from, through });
+    });
+    return yield* sendPage(page);
+  }
+
+  /** Runs are no snapshot. If the text of one is needed and its chunk has changed, `read` is repeated. */
+  async #readWithRuns<T>(read: (allowsRuns: boolean) => Promise<T>): Promise<T> {
+    if (!this.#copies.hasIndexedCopies) return await read(false);
+    FAST_PATHS.directRuns.uses++;
+    try {
+      return await read(true);
+    } catch (error) {
+      if (!(error instanceof ReaderLost)) throw error;
+      return await read(false);
+    }
   }
 
   #getLines(): SnapshotLines {
     const { select, opening, log } = this.#scan;
     const direction = opening.isBackward ? "backward" : "forward";
-    this.#lines ??= new SnapshotLines({ select, log, direction }, this.#streams, this.#deps);
+    this.#lines ??= new SnapshotLines({ select, log, direction }, this.#deps);
     return this.#lines;
   }
 
@@ -328,32 +328,68 @@ class Snapshot {
   }
 
   /** A replica that is asked for most of a stream is standing in for its owner, and should index it. */
-  #prepareRead({ stream: position, minTime, maxTime }: StreamWindow): void {
+  readonly #readSnapshot = ({ stream: position, minTime, maxTime }: StreamWindow): StreamSpans => {
     const { clock } = this.#deps;
     const { select } = this.#scan;
     const stream = this.#copies.streams[position]!;
-    const spans = this.#copies.getChunks(position).map(({ span }) => span);
-    this.#streams[position] ??= { stream, spans };
-    if (this.#copies.summaries.rank(position) === 0 || spans.length === 0) return;
+    const listed = (this.#streams[position] ??= {
+      stream,
+      spans: this.#copies.getChunks(position).map(({ span }) => span),
+    });
+    const { spans } = listed;
+    if (this.#copies.summaries.rank(position) === 0 || spans.length === 0) return listed;
     const start = maxBigInt(select.from, spans[0]!.minTime);
     const end = minBigInt(select.through, spans.at(-1)!.maxTime);
     if (2n * (maxTime - minTime) >= end - start) stream.answeredMs = clock.ticksMs();
+    return listed;
+  };
+
+  /** Divides the outlined streams in a bitmap into those that are read by their runs, and windows. */
+  #listOutlined(bitmap: Int32Array, allowsRuns: boolean) {
+    const { outlines } = this.#copies;
+    const indexed: StreamSpans[] = [];
+    const windows: StreamWindow[] = [];
+    for (let index = 0; bitmap.length > 0 && index < outlines.length; index++) {
+      const position = outlines.position(index);
+      if (!hasRow(bitmap, position)) continue;
+      const copy = allowsRuns ? this.#copies.getIndexed(position) : undefined;
+      if (copy !== undefined) {
+        indexed.push(copy);
+        continue;
+      }
+      // A later snapshot may have further lines, of which the querier has not ruled out stored copies.
+      const minTime = startOfMs(outlines.minMs(index));
+      windows.push({ stream: position, minTime, maxTime: msToNs(outlines.maxMs(index)) });
+    }
+    return { indexed, windows };
   }
 
-  async *#aggregate(work: Uint8Array, windows: readonly StreamWindow[]): AsyncGenerator<Response> {
+  async *#aggregate(
+    work: Uint8Array,
+    windows: readonly StreamWindow[],
+    outlined: Uint8Array,
+  ): AsyncGenerator<Response> {
     const { select, opening } = this.#scan;
     const { limits, partialResults: region } = this.#deps;
     const { shards, pass } = opening;
+    const plan = planMetricScan(decodeFragment(work));
+    const bitmap = new Int32Array(joinRecords([outlined], Int32Array.BYTES_PER_ELEMENT));
     // Unlisted streams are aggregated apart from the others, and each part has its own cache entry.
     const part = [pass?.index, pass?.count, this.#aggregations++];
     const scope = JSON.stringify(["pushdown", select.tenant, shards, part]);
-    const result = await aggregateWindows(work, windows, {
-      ...this.#deps,
-      streams: this.#streams,
-      cache: region && { region, scope },
-      signal: select.signal,
-      maxMemoryBytes: limits.forTenant(select.tenant).maxQueryMemoryBytes,
-    });
+    const aggregate = (allowsRuns: boolean) => {
+      const whole = this.#listOutlined(bitmap, allowsRuns);
+      return aggregateWindows(plan, windows.concat(whole.windows), {
+        ...this.#deps,
+        getStream: this.#readSnapshot,
+        indexed: whole.indexed,
+        cache: region && { region, scope },
+        signal: select.signal,
+        maxMemoryBytes: limits.forTenant(select.tenant).maxQueryMemoryBytes,
+      });
+    };
+    const mayUseRuns = bitmap.length > 0 && allowsDirectRuns(plan);
+    const result = await (mayUseRuns ? this.#readWithRuns(aggregate) : aggregate(false));
     for (let offset = 0; offset < result.length; offset += MESSAGE_BYTES) {
       const end = offset + MESSAGE_BYTES;
       yield { result: result.subarray(offset, end), isLast: end >= result.length };
