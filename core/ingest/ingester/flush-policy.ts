@@ -81,23 +81,18 @@ export async function findStreamsToFlush(
 }
 
 /**
- * Splits streams into batches that are limited in streams and in unflushed bytes. After each batch,
- * the index can be uploaded and memory freed.
+ * Removes a batch that is limited in streams and in unflushed bytes. After each batch, the index can
+ * be uploaded and memory freed, which a list that still had those streams and chunks would prevent.
  */
-export function* splitFlushBatches(
-  due: readonly DueStream[],
+export function takeFlushBatch(
+  due: DueStream[],
   { flushBatchStreams, indexUploadBytes }: IngesterSettings,
-): Generator<readonly DueStream[]> {
-  let first = 0;
-  let batchBytes = 0;
-  for (const [index, stream] of due.entries()) {
-    batchBytes += unflushedBytes(stream);
-    if (index + 1 - first < flushBatchStreams && batchBytes < indexUploadBytes) continue;
-    yield due.slice(first, index + 1);
-    first = index + 1;
-    batchBytes = 0;
-  }
-  if (first < due.length) yield due.slice(first);
+): DueStream[] {
+  let count = 0;
+  let bytes = 0;
+  do bytes += unflushedBytes(due[count++]!);
+  while (count < Math.min(due.length, flushBatchStreams) && bytes < indexUploadBytes);
+  return due.splice(0, count);
 }
 
 /** Returns the compressed bytes of the unflushed chunks. */

@@ -32,7 +32,7 @@ import {
   findStreamsToFlush,
   flushReason,
   largestUnflushedChunkBytes,
-  splitFlushBatches,
+  takeFlushBatch,
 } from "./flush-policy.ts";
 import type { InstanceMap } from "./instance.ts";
 import { recordFlushMetrics, updateFlushQueueGauges } from "./metrics.ts";
@@ -234,6 +234,7 @@ export class Flusher {
       } catch (error) {
         failures.push(error);
       }
+      this.sharing?.log.evict();
       await releaseExpired();
     };
     const onStored: SweepState["onStored"] = (stream, chunk, indexedMs) => {
@@ -243,8 +244,8 @@ export class Flusher {
       hasAdopted = true;
     };
     const state = { pacer, onStored, unreachable: new Set<string>(), urgentCount: 0, deferred: [] };
-    for (const batch of splitFlushBatches(due, settings)) {
-      if (signal?.aborted) break;
+    while (due.length > 0 && !signal?.aborted) {
+      const batch = takeFlushBatch(due, settings);
       await this.sharing?.revisitDeferred(state);
       const shared = await this.#selectOwnUploads(batch, { force, isUrgent }, state);
       failures.push(...(await this.#flushAll(shared ?? batch, { force, signal, pacer })));
