@@ -401,7 +401,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     const cluster = await testbed.cluster(
       CLUSTER_ROLES,
       REPLICATED,
-      "unlistedStreams.minStreams=1",
+      "unlistedStreams.minStreams=1,directRuns.cachedMinStreams=0",
     );
     const writer = cluster.url("write-0");
     const streams = applyDeletions(testbed.data);

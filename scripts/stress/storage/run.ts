@@ -129,7 +129,8 @@ export async function runStorage(seed: number, { setup, print }: RunOptions = {}
   // The simulated days are too small for several segments, for other queriers to get a share, and for
   // streams to stay unlisted.
   const unlisted = seed % 2 === 0 ? ",unlistedStreams.minStreams=1" : "";
-  configureFastPaths(`idSummary.minSegments=1,spread.minBytes=0${unlisted}`);
+  const byRuns = seed % 4 === 0 ? ",directRuns.cachedMinStreams=0" : "";
+  configureFastPaths(`idSummary.minSegments=1,spread.minBytes=0${unlisted}${byRuns}`);
   takeFastPathUses();
   try {
     return await new StorageRun(new SimEnvironment(seed, print), setup).run();

@@ -78,7 +78,8 @@ export async function runCluster(
   // A run has too few lines for other queriers to get a share, and too few streams to leave any out.
   const unlisted = seed % 2 === 0 ? ",unlistedStreams.minStreams=1" : "";
   const lagging = seed % 3 === 0 ? ",snapshots.maxComparedCopies=1" : "";
-  configureFastPaths(`spread.minBytes=0${unlisted}${lagging}`);
+  const byRuns = seed % 4 === 0 ? ",directRuns.cachedMinStreams=0" : "";
+  configureFastPaths(`spread.minBytes=0${unlisted}${byRuns}${lagging}`);
   const removeBug = injection?.install?.();
   try {
     return await new ClusterRun(cluster, scenario, bug).run();
