@@ -208,6 +208,28 @@ test("a stream that is listed by its runs is still read after a late line or a f
   }
 });
 
+test("an ingester reads a page again if late lines arrive after it has listed the runs", async () => {
+  const entries = generateEntries(new Random(5), 30);
+  const lateLines = entries.map((entry) => ({ ...entry, time: entry.time + 1n, line: "late" }));
+  const query = '{app="x"} |= "error"';
+  const request = { limit: 20 };
+  const expected = await runRangeQuery(await createLayoutQuerier(entries, MEMORY), query, request);
+  configureFastPaths(BY_RUNS);
+  const cluster = await setUp(toEqualReplicas(entries), { sliceBytes: 1 << 20 });
+  await cluster.index();
+  const pushes: Promise<unknown>[] = [];
+  // This call is the last step of a listing.
+  for (const ingester of cluster.members)
+    ingester.liveIndex!.noteRemoteQuery = () => {
+      pushes.push(push(ingester, lateLines, { keepsPushOrder: true }));
+    };
+  takeFastPathUses();
+  assert.deepEqual(await runRangeQuery(cluster.createQuerier(), query, request), expected);
+  await Promise.all(pushes);
+  assert.ok(takeFastPathUses().directRuns! > 0);
+  assert.equal(pushes.length, cluster.members.length);
+});
+
 test("a query gets few labels and lists once, also for a shard or beside another day's delete", async () => {
   const entries = generateEntries(new Random(1), 500, 1500);
   const { ingesters, source, createQuerier } = await setUp(toEqualReplicas(entries), {
