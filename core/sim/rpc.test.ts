@@ -41,3 +41,15 @@ test("a silent link holds a call until its deadline, and a healed one lets it th
   await clock.advance(100);
   await refused;
 });
+
+test("a killed process opens no connection, and its successor does", async () => {
+  const net = new SimRpc({ clock: new SimClock() });
+  net.listen("b:1", { "/x.Y/Z": { unary: async () => EMPTY } });
+  const killed = net.dialer("a:1");
+  net.crash("a:1");
+  const successor = net.dialer("a:1");
+  await assert.rejects(killed.connect("b:1").unary("/x.Y/Z", EMPTY), {
+    code: RPC_CODES.unavailable,
+  });
+  assert.equal((await successor.connect("b:1").unary("/x.Y/Z", EMPTY)).length, 0);
+});

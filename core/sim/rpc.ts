@@ -52,14 +52,20 @@ export class SimRpc {
   /** Ends all calls to and from a member as if its process had been killed. */
   crash(address: string): void {
     this.#listeners.get(address)?.crash();
-    for (const peer of this.#peers.get(address)?.splice(0) ?? []) peer.close();
+    for (const peer of this.#peers.get(address) ?? []) peer.close();
+    this.#peers.delete(address);
   }
 
-  /** Returns a dialer whose calls originate at the address `from`. */
+  /**
+   * Returns a dialer whose calls originate at the address `from`, until the next crash there. The
+   * code of a killed process runs on until its next timer, and would never end a call that it began.
+   */
   dialer(from: string): RpcDialer {
+    const peers = getOrInsert(this.#peers, from, () => []);
     const connect = (to: string) => {
       const peer = new SimPeer(from, to, this);
-      getOrInsert(this.#peers, from, () => []).push(peer);
+      if (this.#peers.get(from) === peers) peers.push(peer);
+      else peer.close();
       return peer;
     };
     return { connect };
