@@ -3,11 +3,12 @@
  * parent that forwards it. Signals within one second therefore count as one graceful shutdown
  * request; a later signal exits immediately.
  */
+import { addSharedPoll } from "../../adapters/runtime/bun/shared-poll.ts";
+
 export type StopSignal = "SIGHUP" | "SIGINT" | "SIGTERM";
 
 const SIGNAL_NUMBERS: Readonly<Record<StopSignal, number>> = { SIGHUP: 1, SIGINT: 2, SIGTERM: 15 };
 const DEBOUNCE_MS = 1000;
-const LAUNCHER_POLL_MS = 250;
 
 /** The exit code of an interrupted command. */
 export const INTERRUPTED = 130;
@@ -31,10 +32,11 @@ export function onStop(signals: readonly StopSignal[], stop: () => void): () => 
     requestStop();
   };
   for (const signal of signals) process.on(signal, onSignal);
-  const watch = watchLauncher(requestStop);
+  const watch = new AbortController();
+  watchLauncher(watch.signal, requestStop);
   return () => {
     for (const signal of signals) process.off(signal, onSignal);
-    clearInterval(watch);
+    watch.abort();
   };
 }
 
@@ -42,11 +44,10 @@ export function onStop(signals: readonly StopSignal[], stop: () => void): () => 
  * Calls `onExit` once the parent process, launch.mjs, has exited, since it may be killed before it
  * can forward a signal. LOKITS_LAUNCHER holds its process ID.
  */
-function watchLauncher(onExit: () => void): ReturnType<typeof setInterval> | undefined {
+function watchLauncher(signal: AbortSignal, onExit: () => void): void {
   const launcher = process.env["LOKITS_LAUNCHER"];
-  if (launcher === undefined) return undefined;
-  const poll = () => {
+  if (launcher === undefined) return;
+  addSharedPoll(signal, () => {
     if (String(process.ppid) !== launcher) onExit();
-  };
-  return setInterval(poll, LAUNCHER_POLL_MS).unref();
+  });
 }

@@ -1,6 +1,7 @@
 /** Adjusts the memory budget and the caches to the memory that the process really uses. */
 
 import { every, watchBufferPool, watchGarbage, watchLimit } from "../../adapters/runtime/bun/gc.ts";
+import { addSharedPoll } from "../../adapters/runtime/bun/shared-poll.ts";
 import { ThreadPool } from "../../adapters/runtime/bun/thread-pool.ts";
 import { sharedLabelCache } from "../../core/ingest/codec/label-cache.ts";
 import type { MemoryCache } from "../../core/lib/cache/cache.ts";
@@ -15,7 +16,6 @@ const HEADROOM_FRACTION = 1 / 8;
 const MIN_HEADROOM_BYTES = 48 << 20;
 /** The process is checked whenever this fraction of its limit has been newly reserved. */
 const CHECK_FRACTION = 1 / 32;
-const UPDATE_INTERVAL_MS = 500;
 
 /**
  * Monitors memory use until the signal aborts. It collects garbage near the limit, and charges the
@@ -45,7 +45,7 @@ export function watchMemory(budget: MemoryBudget, signal: AbortSignal): void {
     grownBytes = 0;
     checkLimit();
   };
-  every(UPDATE_INTERVAL_MS, signal, () => {
+  addSharedPoll(signal, () => {
     threads.resize(THREAD_BYTES * ThreadPool.runningThreads);
     // Between collections the figure may only fall, because growth may be garbage.
     if (untracked.usedBytes > 0)

@@ -4,6 +4,7 @@
  */
 
 import { releaseIdleBuffers, releasePooledBuffers } from "../../../core/lib/bytes/buffer-pool.ts";
+import { addSharedPoll } from "./shared-poll.ts";
 
 /** The delay before a second collection. One is not enough, because it frees only young objects. */
 const SECOND_PASS_MS = 100;
@@ -92,11 +93,6 @@ const NEAR_GROWTH_RATIO = 1 / 32;
 const SPARE_GROWTH_RATIO = 1 / 2;
 const MIN_FREE_BYTES = 96 << 20;
 /**
- * The polling interval while memory use is below half of the limit. Fast polling would account for
- * a fifth of an idle process's CPU use.
- */
-const SLOW_POLL_MS = 400;
-/**
  * Bun's allocator returns the free parts of its pages only while the thread sleeps. A long query
  * never lets it sleep, so each collection near the limit is followed by a pause of this length.
  */
@@ -117,11 +113,11 @@ export function watchLimit(
   let baseline = 0;
   /** The resident pages of files, which the kernel drops before it kills a process. */
   let mappedBytes = 0;
-  /** Collects if necessary, and returns the time until the next poll. */
+  /** Collects if necessary, and returns the time until the next poll, unless the shared one will do. */
   const check = () => {
     const rss = process.memoryUsage.rss();
     baseline = Math.min(baseline, rss);
-    if (rss < limit / 2) return SLOW_POLL_MS;
+    if (rss < limit / 2) return undefined;
     if (rss < findNextCollection({ limit, baseline, mappedBytes })) return POLL_MS;
     releasePooledBuffers();
     const tookMs = collectBlocking();
@@ -131,10 +127,16 @@ export function watchLimit(
     onCollected();
     return Math.max(POLL_MS, tookMs);
   };
+  let hasTimer = false;
   const poll = () => {
-    if (!signal.aborted) setTimeout(poll, check()).unref();
+    const delayMs = signal.aborted ? undefined : check();
+    hasTimer = delayMs !== undefined;
+    if (hasTimer) setTimeout(poll, delayMs).unref();
   };
   poll();
+  addSharedPoll(signal, () => {
+    if (!hasTimer) poll();
+  });
   return check;
 }
 
