@@ -169,7 +169,7 @@ test("results are exact if small indexed streams are read by their runs", async 
       await ingesters.clock.advance(600);
     }
   }
-  assert.ok(takeFastPathUses().directRuns! > 50);
+  assert.ok(takeFastPathUses().directRuns! > 10 * rounds(8));
 });
 
 test("a stream that is listed by its runs is still read after a late line or a flush", async () => {
