@@ -190,6 +190,29 @@ async function withServer(flags: readonly string[], run: (url: string) => Promis
   });
 }
 
+test("the gateway tells a role the length of a body, if the client did", async () => {
+  using distributor = Bun.serve({
+    port: 0,
+    hostname: "127.0.0.1",
+    fetch: async (request) =>
+      Response.json([request.headers.get("content-length"), (await request.text()).length]),
+  });
+  const flags = ["-target=gateway", `-gateway.distributor-url=${distributor.url}`];
+  await withServer(flags, async (url) => {
+    const push = async (body: string | ReadableStream) =>
+      (await fetch(`${url}/loki/api/v1/push`, { method: "POST", body })).json();
+    for (const length of [0, 5, 4_000_000])
+      assert.deepEqual(await push("x".repeat(length)), [`${length}`, length]);
+    const pieces = new ReadableStream({
+      pull: (body) => {
+        body.enqueue(new Uint8Array(5));
+        body.close();
+      },
+    });
+    assert.deepEqual(await push(pieces), [null, 5]);
+  });
+});
+
 test("300 unfinished queries do not delay a push, and end when their clients leave", async () => {
   const allCancelled = Promise.withResolvers<void>();
   let cancelled = 0;

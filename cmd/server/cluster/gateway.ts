@@ -115,6 +115,10 @@ const proxyHttp: ProxyHandler = async (upstreamUrl, request) => {
   // Without this header, fetch would request compression on its own.
   headers.set("Accept-Encoding", request.headers.get("accept-encoding") ?? "identity");
   const hasBody = method !== "GET" && method !== "HEAD";
+  // With the length, the upstream can reject a body that does not fit before it buffers any of it.
+  const length = request.headers.get("content-length");
+  if (hasBody && length !== null && !request.headers.has("transfer-encoding"))
+    headers.set("Content-Length", length);
   const response = await unlimitedFetch(upstreamUrl + pathAndQuery(request), {
     method,
     headers,
