@@ -204,6 +204,28 @@ test("a longer period restores a chunk in the first of its two tables", async ()
   assert.equal((await listKeys(env.objects, "index/index_19657/")).length, 1);
 });
 
+for (const rewritten of [[], [0], [1], [2], [1, 2]]) {
+  test(`a longer period restores a chunk that an interrupted pass took from tables [${rewritten}]`, async () => {
+    const { env, pass } = await setUp();
+    const firstMs = DAY_0 + 2 * DAY_MS - 1;
+    const lines = [0, 1, DAY_MS + 1].map((offset) => ({ timeMs: firstMs + offset, line: "night" }));
+    await env.storeChunks([{ tenant: "v", labels: { app: "a" }, lines }]);
+    const tables = [1, 2, 3].map((day) => `index/index_${DAY_0 / DAY_MS + day}/`);
+    const untouched = new Map<string, Uint8Array>();
+    for (const table of tables.filter((_, index) => !rewritten.includes(index)))
+      for (const key of await listKeys(env.objects, table))
+        untouched.set(key, (await env.objects.get(key))!);
+    env.setLimits("v", { retentionPeriodMs: DAY_MS });
+    await pass();
+    for (const table of tables) assert.deepEqual(await listKeys(env.objects, table), [], table);
+    for (const [key, bytes] of untouched) await env.objects.put(key, bytes);
+    env.setLimits("v", {});
+    const { sweep } = await pass();
+    assert.equal(sweep!.chunksRestored, rewritten.length === 0 ? 0 : 1);
+    for (const table of tables) assert.notDeepEqual(await listKeys(env.objects, table), [], table);
+  });
+}
+
 test("expired chunks are deleted without being decoded", async () => {
   const { env, pass, settle } = await setUp();
   env.setLimits("t", { retentionStream: [STREAM_RULE] });

@@ -27,6 +27,7 @@ import {
   type IndexedChunk,
   type IndexLookupOptions,
   IndexView,
+  isIndexedFrom,
   type ObjectFailure,
   overlaps,
   toChunkLocation,
@@ -197,9 +198,10 @@ export class Evidence {
     return { kind: await this.#examineLines(mark, overlapping, cache) };
   }
 
-  async #isPartial(mark: StoredMark, { labels, firstTableMs }: IndexedChunk): Promise<boolean> {
-    if (mark.reason.kind !== "expired" || firstTableMs <= mark.fromMs) return false;
-    return (await this.#findCutoffMs(mark, labels)) < firstTableMs;
+  async #isPartial(mark: StoredMark, entry: IndexedChunk): Promise<boolean> {
+    // Any table may lack it, because an interrupted pass has rewritten only some.
+    if (mark.reason.kind !== "expired" || isIndexedFrom(entry, mark.fromMs)) return false;
+    return !isIndexedFrom(entry, await this.#findCutoffMs(mark, entry.labels));
   }
 
   async #isForeign({ indexPrefix }: StoredMark): Promise<boolean> {

@@ -24,8 +24,8 @@ export interface IndexLookupOptions extends Omit<IndexDeps, "store" | "prefix"> 
 
 export interface IndexedChunk extends ChunkName {
   readonly labels: Labels;
-  /** The start of the earliest table that references the chunk. */
-  firstTableMs: number;
+  /** The time ranges of the tables that reference the chunk. */
+  readonly tables: TimeRange[];
 }
 
 /** An object that could not be read, written or deleted. */
@@ -127,29 +127,23 @@ export class IndexView {
   async #addFile(file: IndexFile, tenants: ReadonlySet<Tenant>): Promise<void> {
     const { key, number, tenant, deps } = file;
     const tableMs = tableDays(key, number) * DAY_MS;
-    const fromMs = number * tableMs;
+    const table = { fromMs: number * tableMs, throughMs: (number + 1) * tableMs - 1 };
     try {
       await withIndex(key, deps, (reader) => {
-        if (tenant !== undefined)
-          return this.#addSeries(tenant, reader.wholeSeries(), fromMs, file);
+        if (tenant !== undefined) return this.#addSeries(tenant, reader.wholeSeries(), table, file);
         for (const owner of tenants)
-          this.#addSeries(owner, reader.wholeSeries([tenantMatcher(owner)]), fromMs, file);
+          this.#addSeries(owner, reader.wholeSeries([tenantMatcher(owner)]), table, file);
       });
     } catch (error) {
       if (!(error instanceof Corrupt || error instanceof Unavailable)) throw error;
-      this.#unreadable.push({
-        tenant,
-        fromMs,
-        throughMs: fromMs + tableMs - 1,
-        failure: { key, error },
-      });
+      this.#unreadable.push({ tenant, ...table, failure: { key, error } });
     }
   }
 
   #addSeries(
     tenant: Tenant,
     allSeries: Iterable<SeriesRefs>,
-    firstTableMs: number,
+    table: TimeRange,
     { key, isRead }: IndexFile,
   ): void {
     for (const series of allSeries) {
@@ -158,7 +152,7 @@ export class IndexView {
       if (stream === undefined) continue;
       const labels = withoutTenant(series.labels);
       for (const { fromMs, throughMs, checksum } of series.chunks) {
-        const chunk = { tenant, fingerprint, fromMs, throughMs, checksum, labels, firstTableMs };
+        const chunk = { tenant, fingerprint, fromMs, throughMs, checksum, labels, tables: [table] };
         if (!overlaps(chunk, stream)) continue;
         if (!isRead) {
           getOrInsert(this.#unread, formatStreamKey(chunk), () => []).push({
@@ -170,10 +164,21 @@ export class IndexView {
         }
         const entry = getOrInsert(this.#byName, formatChunkName(chunk), () => chunk);
         if (entry === chunk) stream.indexed.push(chunk);
-        else entry.firstTableMs = Math.min(entry.firstTableMs, firstTableMs);
+        else entry.tables.push(table);
       }
     }
   }
+}
+
+/** Whether each table that the chunk touches from `startMs` on references it. */
+export function isIndexedFrom(
+  { fromMs, throughMs, tables }: IndexedChunk,
+  startMs: number,
+): boolean {
+  let nextMs = Math.max(fromMs, startMs);
+  for (const table of tables.toSorted((a, b) => a.fromMs - b.fromMs))
+    if (table.fromMs <= nextMs) nextMs = Math.max(nextMs, table.throughMs + 1);
+  return nextMs > throughMs;
 }
 
 export function formatStreamKey({
