@@ -213,6 +213,29 @@ test("the gateway tells a role the length of a body, if the client did", async (
   });
 });
 
+test("a body that is too large gets 413 through the gateway, so its client does not retry", async () => {
+  await withServer(["-distributor.max-recv-msg-size=100000"], async (distributor) => {
+    await withServer(
+      ["-target=gateway", `-gateway.distributor-url=${distributor}`],
+      async (url) => {
+        const headers = { "Content-Type": "application/json" };
+        const large = new Blob([new Uint8Array(8 << 20)]);
+        for (let round = 0; round < 8; round++) {
+          for (const path of ["/loki/api/v1/push", "/otlp/v1/logs"]) {
+            const body =
+              round % 2 === 0 ? large : large.stream().pipeThrough(new TransformStream());
+            const response = await fetch(url + path, { method: "POST", headers, body });
+            assert.match(await response.text(), /distributor.max_recv_msg_size/);
+            assert.equal(response.status, 413);
+          }
+          const small = { method: "POST", headers, body: "{" };
+          assert.equal((await fetch(`${url}/loki/api/v1/push`, small)).status, 400);
+        }
+      },
+    );
+  });
+});
+
 test("300 unfinished queries do not delay a push, and end when their clients leave", async () => {
   const allCancelled = Promise.withResolvers<void>();
   let cancelled = 0;

@@ -50,9 +50,12 @@ export interface BodyReadDeps {
 /** Thrown when the client stops sending its body. The connection must then be closed. */
 class StalledBodyError extends Unavailable {}
 
-/** Reports whether the error may have left part of the request body unread. */
-export function leavesBodyUnread(error: unknown): boolean {
-  return error instanceof StalledBodyError || (error instanceof BadRequest && error.status === 413);
+/**
+ * Whether the response must close the connection. After any other error, the listener discards the
+ * unread body: closing would fail the client's write, and it would never see the response.
+ */
+export function isStalledBody(error: unknown): boolean {
+  return error instanceof StalledBodyError;
 }
 
 /**
