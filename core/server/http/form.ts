@@ -50,12 +50,16 @@ export interface BodyReadDeps {
 /** Thrown when the client stops sending its body. The connection must then be closed. */
 class StalledBodyError extends Unavailable {}
 
+/** No agent sends a larger body, and it is not worth receiving only to discard it. */
+const MAX_DISCARDED_BYTES = 1 << 30;
+
 /**
- * Whether the response must close the connection. After any other error, the listener discards the
- * unread body: closing would fail the client's write, and it would never see the response.
+ * Whether an error's response must close the connection. Otherwise the listener discards the unread
+ * body: closing would fail the client's write, and it might never see the response.
  */
-export function isStalledBody(error: unknown): boolean {
-  return error instanceof StalledBodyError;
+export function mustCloseConnection({ headers }: Request, error: unknown): boolean {
+  if (error instanceof StalledBodyError) return true;
+  return Number(headers.get("content-length")) > MAX_DISCARDED_BYTES;
 }
 
 /**

@@ -11,7 +11,7 @@ import type { AuditLog } from "./audit-log.ts";
 import { type AuthMiddleware, getCredential } from "./auth-middleware.ts";
 import { rejectCrossSite } from "./cross-site.ts";
 import { textResponse, toHttpError, unwrapDownstreamError } from "./errors.ts";
-import { isStalledBody } from "./form.ts";
+import { mustCloseConnection } from "./form.ts";
 import { resolveLabelPolicy } from "./label-policy.ts";
 import { parseRequestUrl } from "./request-url.ts";
 import { type Handler, type Method, type Route, requiredAccess } from "./route.ts";
@@ -121,7 +121,7 @@ async function handleRequest(
       needsNewline && !text.endsWith("\n") ? `${text}\n` : text,
     );
     if (retryAfter !== undefined) response.headers.set("Retry-After", `${retryAfter}`);
-    if (isStalledBody(error)) response.headers.set("Connection", "close");
+    if (mustCloseConnection(request, error)) response.headers.set("Connection", "close");
     return isRestricted ? confirmLabelPolicy(response) : response;
   }
 }

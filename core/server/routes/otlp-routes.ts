@@ -8,7 +8,7 @@ import type { Distributor, PartialSuccess } from "../../ingest/distributor/distr
 import { ProtoWriter } from "../../lib/bytes/proto.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { toHttpError } from "../http/errors.ts";
-import { isStalledBody } from "../http/form.ts";
+import { mustCloseConnection } from "../http/form.ts";
 import { type PushBodyDeps, withPushBody } from "../http/read-push.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
 import { type Route, type RouteCall, route } from "../http/route.ts";
@@ -40,7 +40,7 @@ export function otlpRoutes(
       if (status === 401) throw error;
       if (level !== undefined) logger.log(level, "push over OTLP failed", { err: error });
       const response = statusResponse(status === 500 ? 503 : status, text);
-      if (isStalledBody(error)) response.headers.set("Connection", "close");
+      if (mustCloseConnection(request, error)) response.headers.set("Connection", "close");
       return response;
     }
   }
