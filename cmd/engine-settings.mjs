@@ -23,15 +23,17 @@ export const SEARCH_ENGINE = {
  * old and has then idled, or if a limit of 256 MiB needs it.
  */
 export const SERVER_ENGINE = {
-  // Collect at 1.4 times the live size. The first applies to machines with 16 GB or more, the
-  // second to smaller ones.
+  // Allow allocations of 0.4 times the live size. The first applies to machines with 16 GB or more,
+  // the second to smaller ones.
   BUN_JSC_heapGrowthMaxIncrease: "0.4",
   BUN_JSC_smallHeapGrowthFactor: "1.4",
   // However large the heap is, collect the young objects after every 24 MiB of allocations.
   BUN_JSC_gcMaxHeapSize: "25165824",
-  // Run a full collection when the old objects have grown by 12 %, to 1.4 × (1 - 0.2) times the live
-  // size. The buffers of pushes in flight survive each young collection, so less room makes every
-  // second collection a full one. At 19 %, ingest takes less CPU time, but the peak is a quarter higher.
+  // The engine keeps 0.4 times the live size free above the old objects, and runs a full collection
+  // once that is less than this share of both: at 0.4 × (1 / 0.2 - 1) = 1.6 times the live size. At
+  // 1.2 times, a large ingester takes a tenth less memory and as much more CPU time. In a small heap
+  // the pushes in flight then make every second collection a full one. With a share of 0.15, ingest
+  // takes less CPU time, but the peak is a quarter higher.
   BUN_JSC_minEdenToOldGenerationRatio: "0.2",
   // Keep unused compiled code about seven times as long as the default, with which a minute without
   // queries drops it. Keeping it for hours lets rarely run code accumulate.
