@@ -22,17 +22,17 @@ function* readCorpus(): Generator<Entry> {
   }
 }
 
-/** Sends a protobuf push body, and retries while the server is busy. */
+/** Sends a protobuf push body, and retries while the server is busy. Returns the number of retries. */
 export async function post(
   url: string,
   body: Uint8Array<ArrayBuffer>,
   extraHeaders: Record<string, string> = {},
-): Promise<void> {
+): Promise<number> {
   const headers = { "Content-Type": "application/x-protobuf", ...extraHeaders };
   for (let attempt = 1; ; attempt++) {
     const response = await fetch(url, { method: "POST", headers, body });
     const text = await response.text();
-    if (response.ok) return;
+    if (response.ok) return attempt - 1;
     const isBusy = response.status === 429 || response.status >= 500;
     if (!isBusy || attempt === MAX_ATTEMPTS)
       throw new Error(`push: ${response.status} ${text.slice(0, 200)}`);

@@ -95,6 +95,8 @@ production: the small pushes of 50 nodes, a dashboard, a kill and a flush
   --speed N        load them N times as fast as real time; default: 3
   --batch N        seconds of lines in each push while loading; default: 1
   --limit MIB      the memory limit, at which the server is killed
+  --kill-after N   also kill an ingester during the load, when its WAL is next
+                   at its fullest after minute N; not VictoriaLogs
   --roles          the reference roles under their limits; not VictoriaLogs`;
 
 const PEER_MODULE = "github.com/VictoriaMetrics/VictoriaLogs/app/victoria-logs@v1.52.2";
@@ -111,6 +113,7 @@ const options = {
   speed: stringOption,
   batch: stringOption,
   limit: stringOption,
+  "kill-after": stringOption,
   roles: booleanOption,
   loki: stringOption,
   logs: stringOption,
@@ -231,12 +234,15 @@ async function* runWide(folder: string): AsyncGenerator<Column> {
 }
 
 async function* runProduction(folder: string): AsyncGenerator<Column> {
+  const minutes = integerFlag("minutes", 6, 1440);
+  const hasKill = flags["kill-after"] !== undefined;
   const plan = createProductionPlan({
     seed,
     only,
     streams: integerFlag("streams", 2000, 1e6),
     gbPerDay: integerFlag("gb", 100, 10_000),
-    minutes: integerFlag("minutes", 6, 1440),
+    minutes,
+    killAfterMinutes: hasKill ? integerFlag("kill-after", 1, minutes) : undefined,
     speed: integerFlag("speed", 3, 1000),
     batchSeconds: integerFlag("batch", 1, 600),
     limitMib: flags.limit === undefined ? undefined : integerFlag("limit", 1, 1e6),

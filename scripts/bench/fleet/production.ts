@@ -19,6 +19,7 @@ import { ALL_STREAMS, drawQueries, moveToWindow, type Query } from "./queries.ts
 import type { Column, QueryMeasurement, Rows } from "./report.ts";
 import { SlowS3 } from "./slow-s3.ts";
 import { type Server, type Subject, startTopology } from "./subjects.ts";
+import { isNearlyFullest, measureWal } from "./wal-sizes.ts";
 import { DRAWS, Workload } from "./workload.ts";
 
 const SAMPLE_LINES = 120_000;
@@ -40,6 +41,8 @@ export interface ProductionOptions extends Omit<FleetSize, "podSeconds"> {
   readonly speed: number;
   /** The seconds of lines in a push while they are loaded. Longer batches load much faster. */
   readonly batchSeconds: number;
+  /** From this minute of the load on, an ingester is killed once, when its WAL is at its fullest. */
+  readonly killAfterMinutes: number | undefined;
   /** The memory limit of a single process. */
   readonly limitMib: number | undefined;
   /** Whether to run the reference roles under their limits instead. */
@@ -119,6 +122,8 @@ class ProductionRun {
   readonly #folder: string;
   readonly #startSeconds: number;
   readonly #agents: NodeAgents;
+  /** The memory of all processes together. */
+  readonly #memorySamplesMib: number[] = [];
 
   constructor(name: string, server: Server, plan: ProductionPlan, folder: string) {
     this.#name = name;
@@ -146,16 +151,29 @@ class ProductionRun {
     await Bun.sleep(SETTLE_MS);
     await this.#sendAdHocQueries();
     await this.#countLines("ledger ms");
-    const { restart, processes, language } = this.#server;
-    if (language !== "LogQL" || restart === undefined) return;
-    this.#report("killing and restarting");
-    const restarted = await this.#time(() => restart(processes.has("all") ? "all" : "ingester-0"));
-    this.rows["restart after a kill, s"] = restarted.ms / 1000;
+    if (!this.#canKill) return;
+    await this.#killIngester("restart after a kill");
     await this.#countLines("ledger after the kill, ms");
     this.#report("waiting for the work that the restart has left");
     this.rows["busy after that, s"] = (await this.#time(() => this.#waitUntilSettled())).ms / 1000;
     await this.#flushUnderDashboard();
     await this.#countLines("ledger after the flush, ms");
+  }
+
+  get #canKill(): boolean {
+    return this.#server.language === "LogQL" && this.#server.restart !== undefined;
+  }
+
+  get #walFolder(): string {
+    return join(this.#folder, this.#plan.hasRoles ? "ingester-0" : "", "wal");
+  }
+
+  async #killIngester(title: string): Promise<void> {
+    this.#report("killing and restarting");
+    const { restart, processes } = this.#server;
+    this.rows[`${title}: MB to replay`] = measureWal(this.#walFolder).replayBytes / MIB;
+    const restarted = await this.#time(() => restart!(processes.has("all") ? "all" : "ingester-0"));
+    this.rows[`${title}, s`] = restarted.ms / 1000;
   }
 
   /** An ingester rebuilds its index in memory after it is ready. */
@@ -180,28 +198,30 @@ class ProductionRun {
 
   /** The kernel kills a container by its anonymous memory, since it can drop mapped files. */
   sampleMemory(getLimitMib: (member: string) => number | undefined): void {
+    let totalMib = 0;
     for (const [member, child] of this.#server.processes) {
       if (!child.isRunning) continue;
       const usedMib = readAnonymousMib(child.pid);
+      totalMib += usedMib;
       const title = this.#getTitle(member, "peak MB");
       this.rows[title] = Math.max(this.rows[title] ?? 0, usedMib);
       if (usedMib <= (getLimitMib(member) ?? Infinity)) continue;
       this.problems.push(`${member} passed its memory limit, and was killed`);
       child.kill("SIGKILL");
     }
+    this.#memorySamplesMib.push(totalMib);
   }
 
   async #load(): Promise<void> {
-    const { minutes, speed, batchSeconds } = this.#plan;
+    const { minutes, speed } = this.#plan;
     const agents = this.#agents;
     const progress = setInterval(() => {
       this.#report(`${Math.floor(agents.elapsedSeconds / 60)} of ${minutes} minutes loaded`);
       void this.#sampleDisk();
     }, PROGRESS_INTERVAL_MS);
     try {
-      const load = await this.#time(() =>
-        this.#push(speed, batchSeconds, () => agents.elapsedSeconds < 60 * minutes),
-      );
+      const load = await this.#pushAcrossKill();
+      this.rows["load: mean MB"] = mean(this.#memorySamplesMib);
       this.rows["loaded GB"] = agents.bytes / 1e9;
       this.rows.streams = agents.streams;
       this.rows["load: time divided by the planned"] = (load.ms * speed) / (60_000 * minutes);
@@ -214,10 +234,29 @@ class ProductionRun {
     await this.#sampleDisk();
   }
 
+  /** Returns the times of the load. The pushes pause for the restart, which is left out. */
+  async #pushAcrossKill(): Promise<{ ms: number; cpuMs: ReadonlyMap<string, number> }> {
+    const { minutes, speed, batchSeconds, killAfterMinutes } = this.#plan;
+    const isBefore = (minute: number) => this.#agents.elapsedSeconds < 60 * minute;
+    const pushWhile = (goesOn: () => boolean) =>
+      this.#time(() => this.#push(speed, batchSeconds, () => isBefore(minutes) && goesOn()));
+    if (killAfterMinutes === undefined || !this.#canKill) return await pushWhile(() => true);
+    const first = await pushWhile(
+      () => isBefore(killAfterMinutes) || !isNearlyFullest(measureWal(this.#walFolder)),
+    );
+    if (!isBefore(minutes)) {
+      this.problems.push("the load ended before a checkpoint was seen; lower --kill-after");
+      return first;
+    }
+    await this.#killIngester("restart during the load");
+    const rest = await pushWhile(() => true);
+    for (const [member, ms] of first.cpuMs) rest.cpuMs.set(member, ms + rest.cpuMs.get(member)!);
+    return { ms: first.ms + rest.ms, cpuMs: rest.cpuMs };
+  }
+
   async #sampleDisk(): Promise<void> {
     if (this.#server.language !== "LogQL") return;
-    const wal = join(this.#folder, this.#plan.hasRoles ? "ingester-0" : "", "wal");
-    const usage = await Bun.$`du -sm ${wal}`.nothrow().quiet().text();
+    const usage = await Bun.$`du -sm ${this.#walFolder}`.nothrow().quiet().text();
     const title = "peak MB of the WAL directory";
     this.rows[title] = Math.max(this.rows[title] ?? 0, Number.parseInt(usage, 10) || 0);
   }
@@ -228,7 +267,10 @@ class ProductionRun {
     const inFlight: Promise<void>[] = [];
     const send = async (bodies: readonly Uint8Array<ArrayBuffer>[]) => {
       const startMs = performance.now();
-      for (const body of bodies) await post(this.#server.pushUrl, body);
+      for (const body of bodies) {
+        const retries = await post(this.#server.pushUrl, body);
+        this.rows["pushes retried"] = (this.rows["pushes retried"] ?? 0) + Math.sign(retries);
+      }
       if (bodies.length > 0) latencies.push(performance.now() - startMs);
     };
     for (let dueMs = performance.now(); goesOn(); dueMs += (1000 * batchSeconds) / NODES / speed) {

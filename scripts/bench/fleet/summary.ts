@@ -92,6 +92,7 @@ const FIGURES: Record<WorkloadName, readonly Figure[]> = {
     { title: "opening the dashboard", compare: compareRow("dashboard opening ms") },
     { title: "refreshing the dashboard", compare: compareRow("dashboard refresh ms") },
     { title: "first-time queries, CPU", compare: compareRow("all queries CPU ms") },
+    { title: "mean memory while loading", compare: compareRow("load: mean MB") },
     { title: "peak memory", compare: compareRow("peak MB") },
   ],
 };
