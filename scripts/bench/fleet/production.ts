@@ -27,6 +27,10 @@ const SAMPLE_LINES = 120_000;
 const POD_SECONDS = 6 * 3600;
 const REFRESHES = 2;
 const REFRESH_INTERVAL_MS = 5000;
+const RULE_INTERVAL_MS = 5000;
+const RULE_RANGE_SECONDS = 10;
+/** The rule watches the service with this rank by size. */
+const RULE_SERVICE = 9;
 const MEMORY_SAMPLE_MS = 250;
 /** A scrape visits every stream, so frequent ones would slow the flush that they watch. */
 const SCRAPE_PAUSE_MS_PER_STREAM = 0.05;
@@ -236,10 +240,10 @@ class ProductionRun {
 
   /** Returns the times of the load. The pushes pause for the restart, which is left out. */
   async #pushAcrossKill(): Promise<{ ms: number; cpuMs: ReadonlyMap<string, number> }> {
-    const { minutes, speed, batchSeconds, killAfterMinutes } = this.#plan;
+    const { minutes, killAfterMinutes } = this.#plan;
     const isBefore = (minute: number) => this.#agents.elapsedSeconds < 60 * minute;
     const pushWhile = (goesOn: () => boolean) =>
-      this.#time(() => this.#push(speed, batchSeconds, () => isBefore(minutes) && goesOn()));
+      this.#time(() => this.#pushUnderRule(() => isBefore(minutes) && goesOn()));
     if (killAfterMinutes === undefined || !this.#canKill) return await pushWhile(() => true);
     const first = await pushWhile(
       () => isBefore(killAfterMinutes) || !isNearlyFullest(measureWal(this.#walFolder)),
@@ -252,6 +256,38 @@ class ProductionRun {
     const rest = await pushWhile(() => true);
     for (const [member, ms] of first.cpuMs) rest.cpuMs.set(member, ms + rest.cpuMs.get(member)!);
     return { ms: first.ms + rest.ms, cpuMs: rest.cpuMs };
+  }
+
+  /**
+   * Unless its tenant is queried, an ingester puts off indexing at this rate, which would flatter its
+   * CPU time and memory. A load in batches is not measured, and goes without the rule.
+   */
+  async #pushUnderRule(goesOn: () => boolean): Promise<void> {
+    const { speed, batchSeconds } = this.#plan;
+    let evaluated = Promise.resolve();
+    const evaluate = () => {
+      evaluated = evaluated.then(() => this.#evaluateRule());
+    };
+    const timer = batchSeconds === 1 ? setInterval(evaluate, RULE_INTERVAL_MS) : undefined;
+    await this.#push(speed, batchSeconds, goesOn).finally(() => clearInterval(timer));
+    await evaluated;
+  }
+
+  async #evaluateRule(): Promise<void> {
+    const selector = `{service_name="${this.#plan.samples[RULE_SERVICE]!.service.name}"}`;
+    const end = this.#startSeconds + this.#agents.startedSeconds;
+    await sendQuery(this.#server, {
+      family: "rule",
+      logql: `sum(count_over_time(${selector} |= "error" [${RULE_RANGE_SECONDS}s]))`,
+      logsql: `${selector} *:error | stats count()`,
+      start: end - RULE_RANGE_SECONDS,
+      end,
+      stepSeconds: RULE_RANGE_SECONDS,
+      instant: true,
+    }).then(
+      (response) => this.#inspect(response),
+      (error) => this.problems.push(`rule: ${error}`),
+    );
   }
 
   async #sampleDisk(): Promise<void> {
