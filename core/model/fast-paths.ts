@@ -55,6 +55,8 @@ export const FAST_PATHS = {
    * much as scanning.
    */
   paneReuse: new FastPath({ manyStreams: 4096, tinyStreamBytes: 2048 }),
+  /** A repeated log query with a filter keeps its lines, and scans each stream from its first change. */
+  rowReuse: new FastPath({}),
   /** Replicas' copies are dropped by their digests, unread. */
   replicaDigests: new FastPath({}),
   /**

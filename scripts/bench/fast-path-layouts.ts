@@ -85,7 +85,7 @@ export function createLayouts(entries: readonly Entry[]): Record<string, Layout>
   return {
     wide: layout(() => holdInMemory(wide, true), ["plain_count", "absent_id"]),
     indexed: layout(indexed),
-    refresh: layout(indexed, ["pattern_count"], { partialResults }),
+    refresh: layout(indexed, ["pattern_count", "slow_requests"], { partialResults }),
     panels: layout(indexed, ["pattern_count", "regexp_status"], {
       partialResults: { ...partialResults, panes: noPanes },
     }),

@@ -278,6 +278,29 @@ test("a querier caches no share that it could not read", async () => {
   }
 });
 
+test("a refreshed log query is continued by each ingester, and stays exact when one is lost", async () => {
+  const pods = await new Pods().start();
+  pods.logQuery = '{app="x"} != "7"';
+  const assertNewest = async () => {
+    const expected = pods.lines.filter((line) => !line.includes("7")).slice(-200);
+    assert.deepEqual((await pods.query("backward", 200)).sort(), expected.sort());
+  };
+  await pods.push(900);
+  await assertNewest();
+  await pods.push(20);
+  takeFastPathUses();
+  await assertNewest();
+  assert.equal(takeFastPathUses().rowReuse, 1 + pods.members.length, "the querier and ingesters");
+  await pods.pushWithout(pods.members[1]!, 20);
+  await assertNewest();
+  await pods.flush();
+  await pods.push(20);
+  await assertNewest();
+  pods.cluster.kill(pods.members[2]!);
+  await pods.push(20);
+  await assertNewest();
+});
+
 test("repeated urgent requests do not make waiting replicas start each other's sweeps", async (t) => {
   const pods = await new Pods().start();
   await pods.push(STREAMS);

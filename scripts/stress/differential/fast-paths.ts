@@ -55,6 +55,7 @@ const PROBES: Record<FastPathName, readonly [setup: string, TestRequest]> = {
   blockReads: ["long-range", lines('{app="bulk"} |= "panic disk"')],
   directRuns: ["tenants", graph('sum by (env) (count_over_time({app="small"} [30m]))')],
   paneReuse: ["indexed", COUNT],
+  rowReuse: ["sliding", { ...BULK_ERRORS, direction: "backward" }],
   replicaDigests: ["replicas", COUNT],
   snapshots: ["cluster", BULK_COUNT],
   pushdown: ["cluster", BULK_COUNT],

@@ -522,7 +522,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     };
   },
 
-  /** Repeated metric queries on sliding windows, with late lines and deletes between them. */
+  /** Repeated queries on sliding windows, with late lines and deletes between them. */
   sliding: SlidingWindowTarget.start,
 
   /** `openBucket` on the indexed bucket. */

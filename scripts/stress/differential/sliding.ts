@@ -17,7 +17,7 @@ const REFRESH_SECONDS = 37.3;
 const DELETED_SECONDS = 600n;
 
 export class SlidingWindowTarget {
-  readonly #url: string;
+  readonly url: string;
   readonly #referenceUrl: string;
   readonly #streams: readonly Stream[];
   readonly #random: Random;
@@ -27,7 +27,7 @@ export class SlidingWindowTarget {
   #reused = 0;
 
   private constructor({ data, seed }: Testbed, url: string, referenceUrl: string) {
-    this.#url = url;
+    this.url = url;
     this.#referenceUrl = referenceUrl;
     this.#streams = data.streams.filter(({ entries }) => entries.length > 0);
     this.#random = new Random(seed);
@@ -46,8 +46,6 @@ export class SlidingWindowTarget {
 
   /** Queries run one at a time, so that both servers have the same lines during each. */
   async query(request: TestRequest): Promise<ComparedOutcome[]> {
-    // Skip log queries, which have a limit.
-    if (request.limit !== undefined) return [];
     const outcomes = this.#previousQuery.then(() => this.#refresh(request));
     this.#previousQuery = outcomes;
     return await outcomes;
@@ -63,11 +61,11 @@ export class SlidingWindowTarget {
     const shifted = Object.entries(request).map(([name, value]) =>
       ["start", "end", "time"].includes(name) ? [name, `${BigInt(value) + shift}`] : [name, value],
     );
-    await queryServer(this.#url, Object.fromEntries(shifted));
+    await queryServer(this.url, Object.fromEntries(shifted));
     await this.#changeData();
     const expected = await queryReference(this.#referenceUrl, request);
-    const refreshed = await queryServer(this.#url, request);
-    const repeated = await queryServer(this.#url, request);
+    const refreshed = await queryServer(this.url, request);
+    const repeated = await queryServer(this.url, request);
     const allLines = expected.stats?.totalPostFilterLines ?? 0;
     if ((repeated.stats?.totalPostFilterLines ?? 0) < allLines / 2) this.#reused++;
     return [refreshed, repeated].map((outcome) => ({ ...outcome, expected }));
@@ -77,14 +75,14 @@ export class SlidingWindowTarget {
     if (this.#random.chance(0.3)) await this.#pushLateLine();
     if (this.#random.chance(0.3)) await this.#toggleDelete();
     // The next queries run while this flush and its indexing are under way.
-    if (this.#random.chance(0.03)) await post(`${this.#url}/flush`);
+    if (this.#random.chance(0.03)) await post(`${this.url}/flush`);
   }
 
   async #pushLateLine(): Promise<void> {
     const { labels, entries } = this.#random.pick(this.#streams);
     const entry = this.#random.pick(entries);
     const time = entry.time + BigInt(this.#random.int(1, Number(SECOND)));
-    for (const url of [this.#url, this.#referenceUrl])
+    for (const url of [this.url, this.#referenceUrl])
       await push(url, [{ labels, entries: [{ ...entry, time }] }]);
   }
 
@@ -100,7 +98,7 @@ export class SlidingWindowTarget {
       start: `${start}`,
       end: `${start + DELETED_SECONDS}`,
     });
-    for (const url of [this.#url, this.#referenceUrl]) {
+    for (const url of [this.url, this.#referenceUrl]) {
       const route = `${url}/loki/api/v1/delete`;
       await (this.#hasPendingDelete ? cancelDeletes(route) : post(`${route}?${params}`));
     }

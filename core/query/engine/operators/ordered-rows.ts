@@ -23,6 +23,8 @@ import { scanMatchers } from "../plan/stream-matchers.ts";
 import type { QueryContext, ScanRequest } from "../runtime/context.ts";
 import { readInPasses } from "../runtime/stream-passes.ts";
 import { listDayWindows } from "../scan/day-windows.ts";
+import type { TimedRow } from "../scan/scanned-chunks.ts";
+import { readWithCache } from "./cached-rows.ts";
 import { mergeRuns, type Run, type SortedBatch } from "./merge.ts";
 import { type LinePipeline, SamplePipeline } from "./pipeline.ts";
 
@@ -157,31 +159,82 @@ async function* readFirstLines(input: LinesInput): AsyncGenerator<readonly Order
 export interface RowItems<T> {
   readonly take: (rows: MatchedRows, index: number, input: StreamBlock) => T;
   readonly size: (item: T) => number;
+  /** Like `size`, with what the item shares with its block or pipeline while those are alive. */
+  readonly retainedSize: (item: T) => number;
 }
 
 const LINES: RowItems<OrderedLine> = {
   take: (rows, index, { stream }) => lineAt(rows, index, stream),
   size: estimateLineMemory,
+  retainedSize: (line) =>
+    line.labels.labels.reduce((sum, [, value]) => sum + 2 * value.length, estimateLineMemory(line)),
 };
 
 /** Reads the whole range at once, and yields the rows in any form. */
-export async function* readOrderedRows<T>(
+export function readOrderedRows<T extends TimedRow>(
+  input: LinesInput,
+  items: RowItems<T>,
+): AsyncGenerator<readonly T[]> {
+  const { request, limit, context } = input;
+  if (limit > MAX_CUTOFF_LINES) return mergeRows(input, items);
+  return readWithCache(
+    {
+      request,
+      limit,
+      size: items.retainedSize,
+      read: (request, limit, listCached) =>
+        mergeRows({ ...input, request, limit }, items, listCached),
+    },
+    context,
+  );
+}
+
+async function* mergeRows<T extends TimedRow>(
   input: LinesInput,
   { take, size }: RowItems<T>,
+  listCached?: () => readonly T[],
 ): AsyncGenerator<readonly T[]> {
   const { request, limit, budget, context } = input;
   const pacer = new Pacer(context.clock, context.signal);
   const lease = new BufferLease();
   const cutoff = limit <= MAX_CUTOFF_LINES ? { time: undefined } : undefined;
   const batchLines = new WeakMap<StreamId, number>();
-  const runs = scanAsRuns({ ...request, lease, cutoff, limit }, context, (block, rows) =>
+  const scanned = scanAsRuns({ ...request, lease, cutoff, limit }, context, (block, rows) =>
     createRowReader(block, rows, input, take, batchLines),
   );
+  const runs = listCached === undefined ? scanned : prependCached(scanned, listCached, request);
   try {
     const { direction } = request;
     yield* mergeRuns(runs, { direction, size, limit, cutoff, budget, pacer });
   } finally {
     lease.end();
+  }
+}
+
+/** Adds a run of cached rows to a backward scan. They are known once the scan has begun. */
+async function* prependCached<T extends TimedRow>(
+  scanned: AsyncGenerator<Run<T>>,
+  listCached: () => readonly T[],
+  { through }: ScanRequest,
+): AsyncGenerator<Run<T>> {
+  try {
+    const first = await scanned.next();
+    const rows = listCached();
+    const batches = [
+      {
+        count: rows.length,
+        time: (index: number) => rows[index]!.time,
+        rank: (index: number) => streamRank(rows[index]!.stream),
+        item: (index: number) => rows[index]!,
+      },
+    ];
+    if (rows.length > 0)
+      yield { watermark: through, start: rows[0]!.time, bytes: 0, next: async () => batches.pop() };
+    if (first.done) return;
+    yield first.value;
+    yield* scanned;
+  } finally {
+    await scanned.return(undefined);
   }
 }
 
@@ -282,7 +335,8 @@ async function* scanAsRuns<T>(
   const isForward = request.direction === "forward";
   for await (const input of context.scanner.scan(request, context)) {
     const { times, rows, text, starts, ends, scattered } = input.block;
-    const range = rowsWithin(input.block, request.from, request.through);
+    const from = request.starts?.get(input.stream) ?? request.from;
+    const range = rowsWithin(input.block, from, request.through);
     if (rows === 0 && input.watermark !== undefined) {
       const { watermark } = input;
       yield { watermark, start: watermark, bytes: 0, next: async () => undefined };

@@ -3,6 +3,7 @@
  * rows.
  */
 
+import type { CacheRegion } from "../../../lib/cache/cache.ts";
 import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import type { StreamBlock, StreamId } from "../../../model/block.ts";
 import type { Matcher } from "../../../model/matcher.ts";
@@ -14,6 +15,8 @@ import type { Span, StreamPass } from "../../../ports/log-source.ts";
 import type { Direction } from "../../../ports/query-service.ts";
 import type { LeafRun } from "../operators/range/leaf.ts";
 import type { LogConsumer, MetricScan } from "../plan/physical.ts";
+import type { SourceSpan } from "../scan/scan-order.ts";
+import type { CachedRows } from "../scan/scanned-chunks.ts";
 import type { PassPlans } from "./pass-plans.ts";
 import type { ListPermits } from "./stream-passes.ts";
 
@@ -72,6 +75,15 @@ export interface ScanRequest {
   readonly pass?: StreamPass | undefined;
   /** Lets a consumer without filters that needs only a sample choose among the listed spans. */
   readonly selectSpans?: <T extends ListedSpan>(spans: readonly T[]) => T[];
+  /** Lets a consumer with filters say that it already has the earlier rows of each stream. */
+  readonly starts?: StreamStarts | undefined;
+}
+
+export interface StreamStarts {
+  /** The scanner calls it with all listed spans, before it reads any. */
+  begin(spans: readonly SourceSpan[]): void;
+  /** The stream's rows before this time are not needed, though the scan may yield some. */
+  get(stream: StreamId): bigint;
 }
 
 export interface ListedSpan {
@@ -131,4 +143,8 @@ export interface Scanner {
   aggregate(plan: MetricScan, leaves: readonly LeafRun[], context: ScanContext): Promise<void>;
   /** Whether `aggregate` keeps the states of panes for later queries. */
   readonly cachesPanes?: boolean;
+  /** Where log queries keep their rows. `scope` names the source, and the form of the rows. */
+  readonly rowCache?:
+    | { readonly region: CacheRegion<CachedRows>; readonly scope: string }
+    | undefined;
 }

@@ -1,5 +1,5 @@
 /**
- * Tells a repeated metric query what has become of the ingester's chunks that it read last time.
+ * Tells a repeated query what has become of the ingester's chunks that it read last time.
  *
  * Those chunks grow, are indexed, merged and flushed between any two refreshes of a large tenant, so
  * nothing about their location identifies their lines. But they are only appended to. It is therefore
@@ -108,11 +108,11 @@ export class ProgressComparison {
     return unreadFrom !== undefined;
   }
 
-  /** Call it after the last span. */
-  finish(): void {
+  /** After the last span, yields the earlier scan's chunks that are gone, with the times that it read. */
+  *listMissing(): Generator<ScanBounds & { position: number }> {
     for (const position of this.#unmatched.values()) {
       const [firstMs, lastMs] = this.#numbers.slice(FIELDS * position, FIELDS * (position + 1));
-      this.#invalidate(startOfMs(firstMs!), msToNs(lastMs!));
+      yield { position, low: startOfMs(firstMs!), high: msToNs(lastMs!) };
     }
   }
 

@@ -1,5 +1,5 @@
 /**
- * Tests the cache of partial results, with which a repeated metric query scans only what has
+ * Tests the cache of partial results, with which a repeated metric or log query scans only what has
  * changed. A querier with the cache must agree with one without it, whatever happens to the data.
  */
 
@@ -71,6 +71,15 @@ const INSTANT_QUERIES = [
   'first_over_time({app="x"} | logfmt | unwrap n [2m])',
 ];
 
+const LOG_QUERY = '{app="x"} |= "n=1"';
+const LOG_QUERIES = [
+  LOG_QUERY,
+  '{app="x"} | logfmt | n > 5',
+  '{app="x"} != "2" | pattern "n=<n>" | line_format "{{.pod}} {{.n}}" | drop pod',
+  '{app="x"} |= "n" | logfmt | first 3',
+  '{app="x"} |= "n" | line_format `{{ date "15:04:05" .pod }}`',
+];
+
 /** An ingester and a bucket, with one querier that caches partial results and one that does not. */
 class Testbed {
   /** The pod that the source hides, as an access policy does. */
@@ -79,6 +88,7 @@ class Testbed {
   lastListing: readonly StreamSpans[] | undefined;
   /** What the source returns instead of its present state, as an ingester's snapshot does. */
   snapshot: readonly StreamSpans[] | undefined;
+  readonly objects = new MemoryObjectStore();
   readonly #clock = new SimClock(EPOCH + 600n * SECOND, 0);
   readonly #ingester: Ingester;
   readonly #bucket: Bucket;
@@ -98,7 +108,7 @@ class Testbed {
     };
     this.#bucket = new Bucket({
       ...deps,
-      objects: new MemoryObjectStore(),
+      objects: this.objects,
       form: "plain",
       indexPrefix: "index/",
       uploader: "m-1",
@@ -140,6 +150,17 @@ class Testbed {
     await push(this.#ingester, entries, {});
   }
 
+  /** Pushes two lines for each pod, all with the same timestamp. */
+  pushTies(random: Random, second: number): Promise<void> {
+    const entries = [...PODS, ...PODS].map((pod) => ({
+      labels: createLabels({ app: "x", pod }),
+      time: timeAt(second),
+      line: `n=${random.int(0, 30)}`,
+      metadata: [],
+    }));
+    return push(this.#ingester, entries, {});
+  }
+
   repeatPush(random: Random): Promise<void> {
     return push(this.#ingester, random.pick(this.#pushes.slice(-4)), {});
   }
@@ -179,6 +200,18 @@ class Testbed {
     const actual = await this.#caching.prepare([SINGLE_TENANT], request).run(signal);
     if (!isSameMatrix(toMatrix(actual.result), toMatrix(expected.result)))
       assert.deepEqual(actual.result, expected.result, query);
+    return actual.stats.scan.postFilterLines / expected.stats.scan.postFilterLines;
+  }
+
+  /** Like `compareAndMeasureRescan`, for the newest lines of a log query. */
+  async compareLines(query: string, end: bigint, limit: number, seconds = WINDOW_SECONDS) {
+    const start = end - BigInt(seconds) * SECOND;
+    const range = { start, end, stepMs: 1000, interval: 0n };
+    const request = { kind: "range", query, ...range, limit, direction: "backward" } as const;
+    const { signal } = new AbortController();
+    const expected = await this.#plain.prepare([SINGLE_TENANT], request).run(signal);
+    const actual = await this.#caching.prepare([SINGLE_TENANT], request).run(signal);
+    assert.deepEqual(actual.result, expected.result, query);
     return actual.stats.scan.postFilterLines / expected.stats.scan.postFilterLines;
   }
 }
@@ -307,4 +340,113 @@ test("sliding queries stay exact across late lines, flushes, deletes and hidden 
     }
   }
   assert.ok(reused > 3 * rounds(queries.length), `${reused} queries reused a result`);
+});
+
+test("a refreshed log query evaluates only the new lines, also across indexing and flushes", async () => {
+  for (const limit of [40, 1000]) {
+    const random = new Random(limit);
+    const testbed = new Testbed();
+    const query = '{app="x"} |= "n="';
+    await testbed.push(random, 0, 100);
+    await testbed.flush();
+    await testbed.push(random, 100, 130);
+    assert.equal(await testbed.compareLines(query, timeAt(130), limit), 1);
+    for (let now = 133; now < 190; now += 3) {
+      await testbed.push(random, now - 3, now);
+      if (now % 2 === 0) await testbed.indexInMemory();
+      if (now % 5 === 0) await testbed.flushPod(random.pick(PODS));
+      const rescanned = await testbed.compareLines(query, timeAt(now), limit);
+      assert.ok(rescanned < 0.2, `${rescanned} of the lines at second ${now}`);
+    }
+  }
+});
+
+test("a log query is cached again after its range has grown, and not replaced by an older page", async () => {
+  const testbed = new Testbed();
+  await testbed.push(new Random(1), 0, 200);
+  const rescan = (second: number, seconds: number) =>
+    testbed.compareLines(LOG_QUERY, timeAt(second), 100, seconds);
+  await rescan(190, 30);
+  assert.ok((await rescan(190, 180)) < 1);
+  assert.equal(await rescan(190, 180), 1);
+  assert.equal(await rescan(100, 90), 1);
+  assert.equal(await rescan(190, 180), 0);
+});
+
+test("a log query does not keep the lines of a stored chunk that is gone", async () => {
+  const testbed = new Testbed();
+  await testbed.push(new Random(1), 100, 160);
+  await testbed.flush();
+  for (const pod of ["", ...PODS]) {
+    testbed.hiddenPod = pod;
+    await testbed.compareLines('{app="x"} |= "n="', timeAt(160), 100);
+  }
+});
+
+test("a log query that could not read a chunk is not cached", async (context) => {
+  const testbed = new Testbed();
+  await testbed.push(new Random(1), 100, 160);
+  await testbed.flush();
+  const get = testbed.objects.get.bind(testbed.objects);
+  const damageChunks: typeof get = async (key, ...rest) =>
+    key.startsWith(`${SINGLE_TENANT}/`) ? new Uint8Array(100) : await get(key, ...rest);
+  const damaged = context.mock.method(testbed.objects, "get", damageChunks);
+  assert.ok(Number.isNaN(await testbed.compareLines(LOG_QUERY, timeAt(160), 100)), "no lines");
+  damaged.mock.restore();
+  assert.equal(await testbed.compareLines(LOG_QUERY, timeAt(160), 100), 1);
+});
+
+test("a log query of an older snapshot does not get the lines that a newer one has cached", async () => {
+  for (const from of [150, 120]) {
+    const random = new Random(from);
+    const testbed = new Testbed();
+    const compare = () => testbed.compareLines(LOG_QUERY, timeAt(170), 100);
+    await testbed.push(random, 110, 150);
+    await compare();
+    const older = testbed.lastListing;
+    await testbed.push(random, from, from + 15);
+    await compare();
+    testbed.snapshot = older;
+    await compare();
+    testbed.snapshot = undefined;
+    await compare();
+  }
+});
+
+test("sliding log queries stay exact across ties, late lines, flushes, deletes and hidden streams", async (context) => {
+  context.after(() => configureFastPaths(""));
+  const seeds = rounds(4 * LOG_QUERIES.length);
+  let reused = 0;
+  for (let seed = 0; seed < seeds; seed++) {
+    const random = new Random(seed);
+    const testbed = new Testbed();
+    const query = LOG_QUERIES[seed % LOG_QUERIES.length]!;
+    const usualLimit = random.pick([3, 10, 30, 1000]);
+    configureFastPaths(
+      random.pick([
+        "",
+        "timeWindows.minChunks=0,timeWindows.bytesPerLine=0.01",
+        "directRuns.cachedMinStreams=0,directRuns.cachedMaxRows=12",
+        "dayWindows.windowMs=15000",
+      ]),
+    );
+    for (let now = 100; now < 220; now += STEP_SECONDS) {
+      const earlier = now - random.int(0, WINDOW_SECONDS);
+      if (random.chance(0.8)) await testbed.push(random, now - STEP_SECONDS, now);
+      if (random.chance(0.3)) await testbed.pushTies(random, now - random.int(0, 3));
+      if (random.chance(0.2)) await testbed.push(random, earlier, earlier + 1);
+      if (random.chance(0.6)) await testbed.indexInMemory();
+      if (random.chance(0.1)) await testbed.flush();
+      if (random.chance(0.2)) await testbed.flushPod(random.pick(PODS));
+      if (random.chance(0.15) && now > 130) await testbed.repeatPush(random);
+      if (random.chance(0.1)) testbed.hiddenPod = random.pick(["", ...PODS]);
+      const deleted = random.pick(['{pod="a"}', '{app="x"} |= "1"']);
+      testbed.deletes = random.chance(0.15) ? deleteFrom(earlier, deleted) : undefined;
+      const end = timeAt(now - random.pick([0, 0, 0, 2, 20])) + random.pick([0n, 1n, 500n]);
+      const limit = random.chance(0.8) ? usualLimit : random.int(1, 50);
+      const seconds = random.pick([WINDOW_SECONDS, WINDOW_SECONDS, 10, 100]);
+      if ((await testbed.compareLines(query, end, limit, seconds)) < 1) reused++;
+    }
+  }
+  assert.ok(reused > 2 * seeds, `${reused} queries reused lines`);
 });

@@ -50,9 +50,11 @@ import {
   type OrderedSpan,
   type ScanBounds,
 } from "./scan-order.ts";
+import type { CachedRows } from "./scanned-chunks.ts";
 
 const REGION_BYTES = 64 << 20;
 const COLUMNS_REGION_BYTES = 128 << 20;
+const ROWS_REGION_BYTES = 32 << 20;
 /** Larger states are not cached, because copying them would block the event loop. */
 const MAX_STATE_BYTES = 8 << 20;
 const ENTRY_OVERHEAD_BYTES = 1024;
@@ -75,6 +77,8 @@ export interface PartialResultRegion {
   readonly panes: CacheRegion<CachedScan>;
   /** See column-cache.ts. */
   readonly columns: CacheRegion<CachedColumns>;
+  /** See ../operators/cached-rows.ts. */
+  readonly rows: CacheRegion<CachedRows>;
 }
 
 export interface PartialResultCache {
@@ -87,6 +91,7 @@ export function createPartialResultRegion(cache: MemoryCache): PartialResultRegi
   return {
     panes: cache.region("partial_results", { maxBytes: REGION_BYTES }),
     columns: cache.region("extracted_columns", { maxBytes: COLUMNS_REGION_BYTES }),
+    rows: cache.region("matched_lines", { maxBytes: ROWS_REGION_BYTES }),
   };
 }
 
@@ -242,7 +247,7 @@ class PaneInputs {
       }
       if (index % STREAMS_PER_STEP === 0) await pacer.step();
     }
-    comparison.finish();
+    for (const { low, high } of comparison.listMissing()) this.#add(comparable, low, high);
     this.#digests.finish();
     comparable.finish();
     const unchanged = earlier && this.#findUnchanged(comparable, earlier);

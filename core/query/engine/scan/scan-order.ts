@@ -84,8 +84,8 @@ export interface ScanTarget {
   selectedRows?: number;
   /** If `span` is what is left of a run: the same, chunk by chunk. */
   parts?: readonly RunPart[];
-  /** For metric queries: the span clipped to the time range to aggregate. */
-  readonly extent?: OrderedSpan | undefined;
+  /** The span clipped to the time range that is needed. A log query has it only if it is resumed. */
+  extent?: OrderedSpan | undefined;
   /**
    * For metric queries: the spans that may hold duplicates of this span's entries, or "many" if
    * there are too many to track.
@@ -109,6 +109,8 @@ export function listParts({ span, parts }: ScanTarget): readonly RunPart[] | und
 /** A span as a source returned it. */
 export interface SourceSpan extends ScanTarget {
   readonly age: number;
+  /** Set if the consumer already has the span's rows before this time. */
+  readonly neededFrom?: bigint | undefined;
 }
 
 /**

@@ -31,7 +31,7 @@ import { getDistributableStages } from "../plan/distribution.ts";
 import { encodeMessage } from "../plan/message.ts";
 import type { MetricScan } from "../plan/physical.ts";
 import { hasReusablePanes } from "../plan/reusable-panes.ts";
-import type { ScanContext, Scanner, ScanRequest } from "../runtime/context.ts";
+import type { ScanContext, Scanner, ScanRequest, StreamStarts } from "../runtime/context.ts";
 import { readInPasses } from "../runtime/stream-passes.ts";
 import { type AggregateOptions, aggregatePart, aggregateSources } from "./aggregate-scan.ts";
 import { allowsDirectRuns, getDirectRunLimits } from "./direct-runs.ts";
@@ -72,6 +72,11 @@ export class SourceScanner implements Scanner {
     return this.#options.cache !== undefined && FAST_PATHS.paneReuse.isEnabled;
   }
 
+  get rowCache(): Scanner["rowCache"] {
+    const { cache } = this.#options;
+    return cache && { region: cache.region.rows, scope: cache.scope };
+  }
+
   async *scan(request: ScanRequest, parentContext: ScanContext): AsyncGenerator<StreamBlock> {
     const {
       consumer,
@@ -80,6 +85,7 @@ export class SourceScanner implements Scanner {
       direction,
       limit = Infinity,
       selectSpans,
+      starts,
       ...select
     } = request;
     const order = { byStream, page: { direction, limit } };
@@ -133,7 +139,8 @@ export class SourceScanner implements Scanner {
         allowsRuns,
         encodedPipeline: () => encodeMessage(log),
       };
-      const spans = await findSpans({ ...order, ...hints });
+      const listed = await findSpans({ ...order, ...hints });
+      const spans = starts === undefined ? listed : skipEarlierRows(listed, starts, request);
       const windows = planTimeWindows(spans, request);
       const read = (inputs: SourceSpan[], window: ScanRequest) => {
         const { from, through } = window;
@@ -268,6 +275,24 @@ function endsWithPage({ consumer, cutoff, limit = Infinity, byStream, selectSpan
   return getDistributableStages(consumer.log) === consumer.log;
 }
 
+/** Leaves out the spans whose rows the consumer already has, and marks those of which it has some. */
+function skipEarlierRows(
+  spans: readonly SourceSpan[],
+  starts: StreamStarts,
+  { from, through }: ScanWindow,
+): SourceSpan[] {
+  starts.begin(spans);
+  const needed: SourceSpan[] = [];
+  for (const input of spans) {
+    const { stream, span, age, chunk } = input;
+    const neededFrom = starts.get(stream);
+    if (neededFrom >= through || neededFrom > span!.maxTime) continue;
+    const isWhole = neededFrom <= from || neededFrom <= span!.minTime;
+    needed.push(isWhole ? input : { stream, span, age, chunk, neededFrom });
+  }
+  return needed;
+}
+
 /** Returns a span that restarts the query, should the scan reach unlisted lines after all. */
 function createBarrier({ minTime, maxTime }: UnlistedStreams): StreamSpans {
   const open = () => Promise.reject(new ReaderLost("the query needs more lines than were listed"));
@@ -320,6 +345,11 @@ function narrowByIndex(
 ): NarrowSpans {
   if (clipsByTime) index.clipByTime();
   return async (targets) => {
+    for (const target of targets) {
+      const { span, age, neededFrom = from } = target;
+      if (neededFrom > from)
+        target.extent = { span: span!, age, low: neededFrom, high: through - 1n };
+    }
     if (index.bypassReason === undefined) await locateChunks(targets, context);
     await index.run(targets, { low: from, high: through - 1n });
   };

@@ -57,7 +57,7 @@ function measureLines(spans: readonly SourceSpan[], request: ScanRequest) {
     if (!overlapsWindow(span, request)) continue;
     if (span.kind === "memory" && span.indexed !== undefined) lines.indexedChunks++;
     const end = span.maxTime + 1n;
-    const from = maxBigInt(span.minTime, request.from);
+    const from = maxBigInt(input.neededFrom ?? span.minTime, request.from);
     const through = minBigInt(end, request.through);
     lines.bytes += (estimateLineBytes(span) * Number(through - from)) / Number(end - span.minTime);
     lines.from = minBigInt(lines.from, from);
@@ -78,8 +78,17 @@ export async function* readTimeWindows(
     // This lets the consumer emit the rows of the previous window, and stop if they are enough.
     yield { stream: spans[0]!.stream, block: EMPTY_BLOCK, watermark: start };
     const inputs = spans
-      .filter(({ span }) => overlapsWindow(span!, window))
-      .map(({ stream, span, age, chunk }) => ({ stream, span, age, chunk }));
+      .filter(
+        ({ span, neededFrom = window.from }) =>
+          neededFrom < window.through && overlapsWindow(span!, window),
+      )
+      .map(({ stream, span, age, chunk, neededFrom }) => ({
+        stream,
+        span,
+        age,
+        chunk,
+        neededFrom,
+      }));
     for await (const { stream, block, watermark } of read(inputs, window)) {
       const { first, end } = rowsWithin(block, window.from, window.through);
       if (first === end) continue;

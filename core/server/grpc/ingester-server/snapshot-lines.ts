@@ -19,10 +19,11 @@ import type { Select, Span, StreamSpans, StreamWindow } from "../../../ports/log
 import { deriveMemorySpan } from "../../../ports/log-source.ts";
 import type { Direction } from "../../../ports/query-service.ts";
 import type { PushdownOptions } from "../../../query/engine/exchange/pushdown-server.ts";
-import { readOrderedRows } from "../../../query/engine/operators/ordered-rows.ts";
+import { type RowItems, readOrderedRows } from "../../../query/engine/operators/ordered-rows.ts";
 import { LinePipeline } from "../../../query/engine/operators/pipeline.ts";
 import { groupingForLabels } from "../../../query/engine/operators/unordered-rows.ts";
 import { planLogScan } from "../../../query/engine/plan/physical.ts";
+import type { PartialResultCache } from "../../../query/engine/scan/partial-results.ts";
 import { clipBlock } from "../../../query/engine/scan/scan-order.ts";
 import { SourceScanner } from "../../../query/engine/scan/scanner.ts";
 import { clipWindow, coverBlocks, type SizedWindow } from "../../../query/remote/windows.ts";
@@ -41,6 +42,8 @@ interface Page extends Pick<Select, "from" | "through"> {
   /** 0 is no limit. */
   readonly limit: number;
   readonly maxBytes: number;
+  /** Lets a repeated query scan only what has changed. */
+  readonly cache?: PartialResultCache | undefined;
 }
 
 interface LinesResponse {
@@ -148,8 +151,9 @@ export class SnapshotLines {
     const { select, log, direction } = this.#scan;
     const { clock, search, workers } = this.#deps;
     const { tenant, matchers, signal } = select;
-    const { from, through } = page;
-    const scanner = new SourceScanner(tenant, [{ streams: async () => streams }], { workers });
+    const { from, through, cache } = page;
+    const source = { streams: async () => streams };
+    const scanner = new SourceScanner(tenant, [source], { workers, cache });
     const context = { scanner, search, clock, signal, memory, stats: newScanStats() };
     const consumer = planLogScan(log);
     const limit = page.limit === 0 ? Infinity : page.limit + SPARE_LINES;
@@ -162,7 +166,7 @@ export class SnapshotLines {
     };
     const rows: PageRow[] = [];
     let bytes = 0;
-    for await (const batch of readOrderedRows(input, { take: copyRow, size: sizeOfRow })) {
+    for await (const batch of readOrderedRows(input, PAGE_ROWS)) {
       for (const row of batch) {
         rows.push(row);
         bytes += sizeOfRow(row);
@@ -235,6 +239,12 @@ interface PageRow {
   /** Alternating metadata names and values. */
   readonly pairs: readonly string[];
 }
+
+const PAGE_ROWS: RowItems<PageRow> = {
+  take: copyRow,
+  size: sizeOfRow,
+  retainedSize: (row) => 2 * (ROW_OVERHEAD_BYTES + sizeOfRow(row)) - row.line.length,
+};
 
 function copyRow(matched: MatchedRows, index: number, { stream, block }: StreamBlock): PageRow {
   const row = matched.rows[index]!;

@@ -51,7 +51,10 @@ import {
 import { decodeFragment, decodeMessage } from "../../../query/engine/plan/message.ts";
 import { planMetricScan } from "../../../query/engine/plan/physical.ts";
 import { allowsDirectRuns } from "../../../query/engine/scan/direct-runs.ts";
-import type { PartialResultRegion } from "../../../query/engine/scan/partial-results.ts";
+import type {
+  PartialResultCache,
+  PartialResultRegion,
+} from "../../../query/engine/scan/partial-results.ts";
 import { widenToWholeMs } from "../../../query/engine/scan/scan-order.ts";
 import { encodeDigests } from "../../../storage/segment/digests.ts";
 import { hasRow } from "../../../storage/segment/row-set.ts";
@@ -213,7 +216,12 @@ class Snapshot {
   async *sendFirstPage({ limit, maxBytes }: PageRequest): AsyncGenerator<Response> {
     const windows = this.#listOwnedWindows();
     const share = Math.min(limit, Math.ceil(SHARE_MARGIN * limit * this.#estimateOwnedFraction()));
-    const { end, positions } = yield* this.#sendPage(windows, { limit: share, maxBytes });
+    const { select, opening } = this.#scan;
+    const { partialResults: region } = this.#deps;
+    const { shards, pass } = opening;
+    const scope = JSON.stringify(["page", select.tenant, shards, pass?.index, pass?.count]);
+    const cache = region && { region, scope };
+    const { end, positions } = yield* this.#sendPage(windows, { limit: share, maxBytes }, cache);
     const describesAll = end !== undefined && !this.#scan.isUnlisted;
     const { owned, partlyStored } = this.#copies;
     const needed = owned.filter(
@@ -262,6 +270,7 @@ class Snapshot {
   async *#sendPage(
     windows: readonly StreamWindow[],
     { limit, maxBytes, start }: Omit<PageRequest, "start"> & Partial<PageRequest>,
+    cache?: PartialResultCache,
   ) {
     // The ends of the range are exact here, so that no other line counts toward the limit.
     let { from, through, isBackward } = this.#scan.opening;
@@ -271,7 +280,7 @@ class Snapshot {
     const page = await this.#readWithRuns((allowsRuns) => {
       const read = (window: StreamWindow) =>
         (allowsRuns && this.#copies.getIndexed(window.stream)) || this.#readSnapshot(window);
-      return lines.readPage(windows, read, { limit, maxBytes, from, through });
+      return lines.readPage(windows, read, { limit, maxBytes, from, through, cache });
     });
     return yield* sendPage(page);
   }

@@ -236,10 +236,12 @@ class ClusterRun {
     const kind = random.pick(["forward", "backward", "metric"] as const);
     const limit = kind !== "metric" && random.chance(0.5) ? random.int(1, 100) : undefined;
     this.#counts.queries++;
+    // Every line passes the filter, with which a backward query continues the lines of the last one.
+    const isFiltered = kind === "backward" && this.#counts.queries % 4 > 0;
     const request = {
       kind,
       tenant: SINGLE_TENANT,
-      query: '{app="sim"}',
+      query: isFiltered ? '{app="sim"} |= ";"' : '{app="sim"}',
       fromMs,
       throughMs,
       stepMs: HOUR_MS,

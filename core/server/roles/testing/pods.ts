@@ -20,6 +20,7 @@ export class Pods {
   readonly lines: string[] = [];
   /** Returns the text of the line with this number. */
   formatLine = (number: number) => `line${number};`;
+  logQuery = '{app="x"}';
   readonly #startMs: number;
   #lastMs: number;
 
@@ -91,7 +92,7 @@ export class Pods {
 
   query(kind: LineQuery["kind"], limit?: number, member = this.members[0]!): Promise<string[]> {
     const range = { fromMs: this.#startMs, throughMs: this.#lastMs, stepMs: HOUR_MS };
-    const query = { kind, tenant: SINGLE_TENANT, query: '{app="x"}', ...range, limit };
+    const query = { kind, tenant: SINGLE_TENANT, query: this.logQuery, ...range, limit };
     return this.run(queryLines(member.running!.server.querier!, query));
   }
 
