@@ -38,8 +38,10 @@ export async function observeAcceptedRows<Stream extends StreamId>(
   clock: Clock,
 ): Promise<void> {
   const pacer = new Pacer(clock, undefined, "ingest");
-  for (const [index, { rows, selection }] of groups.entries()) {
+  for (const [index, group] of groups.entries()) {
     if (isWanted?.(logged[index]!) === false) continue;
+    // Reading `rows` builds the stream's columns, which a replica needs only for those that it owns.
+    const { rows, selection } = group;
     const count = selection?.length ?? rows.rows;
     for (let first = 0; first < count; first += ROWS_PER_SLICE) {
       const end = Math.min(count, first + ROWS_PER_SLICE);
