@@ -43,6 +43,11 @@ export const FAST_PATHS = {
   indexThread: new FastPath({ startRows: 16_384 }),
   /** That index takes new lines from a buffer that all streams share, and does not read chunks. */
   recentRows: new FastPath({}),
+  /**
+   * Among so many streams, quiet chunks keep their rows in one buffer, which goes to the disk whenever
+   * it has this size. After that many times, or for a checkpoint, their rows are encoded chunk by chunk.
+   */
+  sharedRows: new FastPath({ minStreams: 1024, generationBytes: 16 << 20, maxGenerations: 32 }),
   /** Only the blocks that have selected rows are fetched from a large chunk. */
   blockReads: new FastPath({ minSavedBytes: 64 << 10 }),
   /**

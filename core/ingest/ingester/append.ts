@@ -20,6 +20,7 @@ import {
   sameTimeAndLine,
   type TimedLines,
 } from "../../storage/chunk/deduplicate.ts";
+import type { RowBuffer } from "../../storage/chunk/row-generation.ts";
 import { hashRows } from "../../storage/segment/digests.ts";
 import { passCut } from "./chunk-cuts.ts";
 import { ChunkDigests } from "./chunk-digests.ts";
@@ -50,6 +51,8 @@ export interface AppendContext {
   readonly maxListedErrors: number;
   readonly newChunk: ChunkFactory;
   readonly settings: IngesterSettings;
+  /** Set if quiet chunks keep their rows in the buffer that they share. */
+  readonly rowBuffer?: RowBuffer | undefined;
 }
 
 export interface PushRateDecision {
@@ -121,7 +124,7 @@ export function appendRows(stream: Stream, range: RowRange, context: AppendConte
   const { lanes } = getViews(rows);
   const lines = { lanes, text: rows.text, starts, ends };
   let { highestLow: newestLow, highestHigh: newestHigh } = stream;
-  const { window, pushRate } = context;
+  const { window, pushRate, rowBuffer } = context;
   const hashes = context.settings.isReplicated ? hashRows(rows, first, end) : undefined;
   let hasNewest = Number.isFinite(newestHigh);
   if (!hasNewest) newestHigh = 0;
@@ -193,7 +196,8 @@ export function appendRows(stream: Stream, range: RowRange, context: AppendConte
         (stream.lateChunks ??= new Map()).set(lateDay, chunk);
       }
     }
-    const isDuplicate = chunk.builder.append(rows, row, end) === "duplicate";
+    const isShared = rowBuffer && chunk.builder.tryShare(rows, row, rowBuffer, stream.sequence);
+    const isDuplicate = !isShared && chunk.builder.append(rows, row, end) === "duplicate";
     isLastEntryNewest = !isDuplicate && (isNewest || isTied);
     if (isDuplicate) duplicates++;
     else {

@@ -94,6 +94,7 @@ export async function checkpoint(
   wal: WalWriter,
   disk: WalDisk,
 ): Promise<{ index: number; records: number }> {
+  await ingester.memory.prepareCheckpoint();
   const lastSegment = await wal.roll();
   const written = { index: lastSegment, records: 0 };
   await writeCheckpoint(disk, lastSegment, iterateSeries(ingester, written));

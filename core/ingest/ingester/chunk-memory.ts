@@ -2,8 +2,9 @@
  * Keeps the ingester's streams and chunks within their part of the memory budget, by moving
  * ("spilling") lines to the local disk. Their chunks stay open.
  *
- * Slow chunks share a small buffer, whatever the budget. The others will soon be flushed, so they are
- * spilled only when memory is short. Chunks are closed early only without a working disk, or if
+ * Slow chunks take little memory, whatever the budget, and among many streams they share their rows
+ * (row-files.ts). The others will soon be flushed, so they are spilled only when memory is short.
+ * Chunks are closed early only without a working disk, or if
  * their descriptors alone fill the memory. As a last resort, pushes wait and are rejected.
  *
  * Measuring visits every chunk, so between measurements the growth is estimated from the pushes.
@@ -16,15 +17,18 @@ import { countLineBytes, countRows, type StreamRows } from "../../model/row-rang
 import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
-import type { InstanceMap } from "./instance.ts";
+import type { RowBuffer } from "../../storage/chunk/row-generation.ts";
+import type { Instance, InstanceMap } from "./instance.ts";
 import { PartFiles } from "./part-files.ts";
+import { RowFiles } from "./row-files.ts";
 import type { SpillFiles } from "./spill-files.ts";
-import type { MemChunk } from "./stream.ts";
+import type { MemChunk, Stream } from "./stream.ts";
 
 /** The approximate sizes of the objects that stay in memory even when a chunk is spilled. */
 const STREAM_OVERHEAD_BYTES = 1000;
 const CHUNK_OVERHEAD_BYTES = 650;
 const BLOCK_OVERHEAD_BYTES = 120;
+const SHARED_OVERHEAD_BYTES = 150;
 /** What a row adds to a head besides its line: its columns and typical metadata. */
 const ROW_OVERHEAD_BYTES = 100;
 
@@ -91,6 +95,11 @@ export interface ChunkUsage {
   spilledBytes: number;
   /** The size on disk of the open chunks. */
   openDiskBytes: number;
+  /** The oldest generation that has rows of a chunk, or Infinity. */
+  firstGeneration: number;
+  /** Whether a chunk has shared rows, or a buffer, that should become a part. */
+  hasManySharedRows: boolean;
+  couldShareMore: boolean;
 }
 
 export class ChunkMemory {
@@ -103,6 +112,10 @@ export class ChunkMemory {
   readonly #deps: ChunkMemoryDeps;
   readonly #reservation: MemoryReservation;
   #partFiles: PartFiles | undefined;
+  #rowFiles: RowFiles | undefined;
+  #rowFilesBytes = 0;
+  #measuredStreams = 0;
+  #nextMergeMs = Number.NEGATIVE_INFINITY;
   #nextReclaimMs = 0;
   #mustRewriteFiles = false;
   #unmeasuredBytes = 0;
@@ -119,7 +132,15 @@ export class ChunkMemory {
 
   /** Without spill files, chunks leave memory only through a flush. */
   useSpillFiles(spillFiles: SpillFiles): void {
+    const { holder, clock } = this.#deps;
     this.#partFiles = new PartFiles(spillFiles);
+    const onFailure = this.#logFailure;
+    this.#rowFiles = new RowFiles({ spillFiles, maxBytes: holder.maxBytes, clock, onFailure });
+  }
+
+  /** Returns the buffer for the rows of a tenant's quiet chunks, if they should share one now. */
+  getRowBuffer({ streamCount }: Instance): RowBuffer | undefined {
+    return this.#rowFiles?.getBuffer(Math.max(streamCount, this.#measuredStreams));
   }
 
   /** Makes the next `relieve` look for unused disk space. */
@@ -131,12 +152,28 @@ export class ChunkMemory {
   /** Has the lines that are stored by now removed from the disk once their chunks are released. */
   purgeStoredLines(): void {
     this.#mustRewriteFiles = true;
+    this.#rowFiles?.purge();
     this.reclaimSoon();
+  }
+
+  /** Encodes the shared rows on the disk as parts, which every later checkpoint only has to copy. */
+  async prepareCheckpoint(): Promise<void> {
+    if (!this.#rowFiles?.expireFiles()) return;
+    await this.#relieving;
+    await this.relieve();
   }
 
   reserve(estimatedBytes: number): void {
     this.#unmeasuredBytes += estimatedBytes;
-    this.#reservation.forceReserve(estimatedBytes);
+    this.#reservation.forceReserve(estimatedBytes + this.#updateRowFiles());
+  }
+
+  /** Returns by how much their memory has grown. */
+  #updateRowFiles(): number {
+    const bytesBefore = this.#rowFilesBytes;
+    this.#rowFiles?.update();
+    this.#rowFilesBytes = this.#rowFiles?.memoryBytes ?? 0;
+    return this.#rowFilesBytes - bytesBefore;
   }
 
   /** Lowers the estimate, since measuring after each batch of a flush would take quadratic time. */
@@ -196,17 +233,25 @@ export class ChunkMemory {
       maxSlowBytes: SLOW_BYTES,
       spilledBytes: 0,
       openDiskBytes: 0,
+      firstGeneration: Number.POSITIVE_INFINITY,
+      hasManySharedRows: false,
+      couldShareMore: false,
     };
+    this.#measuredStreams = 0;
     const nowMs = this.#deps.clock.ticksMs();
     const hasDisk = this.#partFiles?.isWritable ?? false;
     for (const instance of this.#deps.instances) {
       usage.maxSlowBytes += SLOW_BYTES_PER_STREAM * instance.streamCount;
+      this.#measuredStreams += instance.streamCount;
       for (const stream of instance.streams()) {
         const { labelText, chunks } = stream;
         usage.overheadBytes += STREAM_OVERHEAD_BYTES + labelText.length;
         for (const chunk of chunks) addChunkUsage(usage, chunk, nowMs, hasDisk);
       }
     }
+    this.#rowFiles?.dropBefore(usage.firstGeneration);
+    this.#updateRowFiles();
+    usage.overheadBytes += this.#rowFilesBytes;
     this.#unmeasuredBytes = 0;
     this.#measuredMs = nowMs;
     this.#overheadBytes = usage.overheadBytes;
@@ -238,8 +283,8 @@ export class ChunkMemory {
   }
 
   /** Resolves when no spill is running. */
-  get idle(): Promise<void> {
-    return this.#relieving ?? Promise.resolve();
+  get idle(): Promise<unknown> {
+    return (this.#relieving ?? Promise.resolve()).then(() => this.#rowFiles?.idle);
   }
 
   readonly #logFailure = (err: unknown): void => {
@@ -277,7 +322,44 @@ export class ChunkMemory {
       this.#closeLargest(measureOverhead, CLOSED_OVERHEAD_FRACTION * usage.overheadBytes);
       startFlush();
     }
+    if (clock.ticksMs() >= this.#nextMergeMs) await this.#mergeSharedRows(usage, pacer);
     if (clock.ticksMs() >= this.#nextReclaimMs) await this.#reclaim(pacer);
+  }
+
+  /**
+   * Turns old or numerous shared rows into parts, so that a chunk has few runs and their files can go.
+   * It does the same with the buffers of the chunks that could share their next rows.
+   */
+  async #mergeSharedRows(usage: ChunkUsage, pacer: Pacer): Promise<void> {
+    const { instances, clock } = this.#deps;
+    const files = this.#partFiles;
+    if (!files?.isWritable || this.isReplaying) return;
+    const firstKept = this.#rowFiles!.findFirstKept(usage.firstGeneration);
+    const sharesMore =
+      usage.couldShareMore && this.#rowFiles!.getBuffer(this.#measuredStreams) !== undefined;
+    if (usage.firstGeneration >= firstKept && !usage.hasManySharedRows && !sharesMore) return;
+    const isDue = (chunk: MemChunk) =>
+      chunk.builder.firstGeneration < firstKept ||
+      hasManySharedRows(chunk) ||
+      (sharesMore && couldShare(chunk));
+    const failures: unknown[] = [];
+    let visited = 0;
+    for (const instance of instances) {
+      for (const stream of instance.streams()) {
+        for (const chunk of stream.chunks.filter(isDue)) {
+          if (!files.isWritable) break;
+          // Rows that cannot be read must not keep the others from being merged.
+          await this.#spillChunk(stream, chunk, true).catch((error) => failures.push(error));
+          await pacer.step();
+        }
+        if (++visited % STREAMS_PER_STEP === 0) await pacer.step();
+      }
+    }
+    await files.finish().catch((error) => failures.push(error));
+    this.measure();
+    if (failures.length === 0) return;
+    this.#nextMergeMs = clock.ticksMs() + RECLAIM_PERIOD_MS;
+    this.#logFailure(failures[0]);
   }
 
   async #reclaim(pacer: Pacer): Promise<void> {
@@ -332,16 +414,20 @@ export class ChunkMemory {
     for (const { stream, chunk, size } of candidates) {
       if (remainingBytes <= 0) break;
       remainingBytes -= size;
-      chunk.bufferedSinceMs = undefined;
-      const bytesBefore = chunk.builder.memoryBytes;
-      await chunk.builder.freeze({ defersJoin: this.isReplaying });
-      stream.summary = undefined;
-      await files?.add(chunk);
-      // Pushes may be waiting, and spilling very many chunks takes seconds.
-      this.release(Math.max(0, bytesBefore - chunk.builder.memoryBytes));
+      await this.#spillChunk(stream, chunk, false);
       await pacer.step();
     }
     await files?.finish();
+  }
+
+  async #spillChunk(stream: Stream, chunk: MemChunk, encodesShared: boolean): Promise<void> {
+    chunk.bufferedSinceMs = undefined;
+    const bytesBefore = chunk.builder.memoryBytes;
+    await chunk.builder.freeze({ defersJoin: this.isReplaying, encodesShared });
+    stream.summary = undefined;
+    if (this.#partFiles?.isWritable) await this.#partFiles.add(chunk);
+    // Pushes may be waiting, and spilling very many chunks takes seconds.
+    this.release(Math.max(0, bytesBefore - chunk.builder.memoryBytes));
   }
 
   /** Closes the largest open chunks, as many as it takes to reach `totalBytes`. */
@@ -369,7 +455,11 @@ function addChunkUsage(usage: ChunkUsage, chunk: MemChunk, nowMs: number, hasDis
   if (memoryBytes > 0) chunk.bufferedSinceMs ??= nowMs;
   if (memoryBytes > 0 && isSlow(chunk, nowMs))
     usage.slowBytes += hasDisk ? memoryBytes : bufferBytes;
-  const diskBytes = Math.max(0, (parts?.size ?? 0) - (memoryBytes - bufferBytes));
+  usage.firstGeneration = Math.min(usage.firstGeneration, builder.firstGeneration);
+  usage.hasManySharedRows ||= hasManySharedRows(chunk);
+  usage.couldShareMore ||= couldShare(chunk);
+  const partBytes = Math.max(0, (parts?.size ?? 0) - (memoryBytes - bufferBytes));
+  const diskBytes = partBytes + builder.sharedBytes;
   if (!closed) {
     usage.openBytes += memoryBytes;
     usage.openDiskBytes += diskBytes;
@@ -381,7 +471,8 @@ function addChunkUsage(usage: ChunkUsage, chunk: MemChunk, nowMs: number, hasDis
 
 function measureOverhead({ builder, digests }: MemChunk): number {
   const blocks = builder.bufferedBlocks + (builder.parts?.blockCount ?? 0);
-  return CHUNK_OVERHEAD_BYTES + BLOCK_OVERHEAD_BYTES * blocks + (digests?.memoryBytes ?? 0);
+  const fixedBytes = CHUNK_OVERHEAD_BYTES + (builder.sharedBytes > 0 ? SHARED_OVERHEAD_BYTES : 0);
+  return fixedBytes + BLOCK_OVERHEAD_BYTES * blocks + (digests?.memoryBytes ?? 0);
 }
 
 type ChunkFilter = (chunk: MemChunk, nowMs: number) => boolean;
@@ -392,6 +483,14 @@ function getAgeMs({ bufferedSinceMs }: MemChunk, nowMs: number): number {
 
 function isSlow(chunk: MemChunk, nowMs: number): boolean {
   return chunk.builder.bufferBytes < SLOW_BYTES_PER_MS * getAgeMs(chunk, nowMs);
+}
+
+function hasManySharedRows({ closed, builder }: MemChunk): boolean {
+  return !closed && builder.hasManySharedRows;
+}
+
+function couldShare({ closed, builder }: MemChunk): boolean {
+  return !closed && builder.couldShare;
 }
 
 function isOpen({ closed }: MemChunk): boolean {

@@ -27,6 +27,7 @@ import type {
 import type { PartList } from "../../storage/chunk/chunk-part.ts";
 import { groupOverlappingBlocks, mergeBlocks, rowsWithin } from "../../storage/chunk/merge.ts";
 import { compactBlock, sliceRows } from "../../storage/chunk/replicas.ts";
+import { SharedPart } from "../../storage/chunk/shared-rows.ts";
 import { SmallHead } from "../../storage/chunk/small-head.ts";
 import { copyRows, pickRows } from "../../storage/chunk/sort.ts";
 import {
@@ -70,7 +71,7 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
   readonly #hasDuplicates: boolean;
   readonly #parts: PartList | undefined;
   readonly #rows: number;
-  readonly #buffered: SmallHead | readonly BlockHandle[];
+  readonly #buffered: SmallHead | SharedPart | readonly BlockHandle[];
   readonly #query: Select;
   readonly #codecs: Codecs;
   #selectionBytes = 0;
@@ -91,7 +92,7 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
   private constructor(
     chunk: MemChunk,
     { minTime, maxTime }: Pick<MemorySpan, "minTime" | "maxTime">,
-    buffered: SmallHead | readonly BlockHandle[],
+    buffered: SmallHead | SharedPart | readonly BlockHandle[],
     query: Select,
     codecs: Codecs,
   ) {
@@ -133,13 +134,15 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
 
   /** Leaves out the parts that are wholly outside a range of milliseconds. */
   #listHandles(firstMs?: number, lastMs?: number): readonly BlockHandle[] {
-    const buffered =
-      this.#buffered instanceof SmallHead ? [this.#buffered.handle()] : this.#buffered;
+    let buffered = this.#buffered;
+    if (buffered instanceof SmallHead) buffered = [buffered.handle()];
+    else if (buffered instanceof SharedPart) buffered = buffered.handles(firstMs, lastMs);
     return this.#parts?.handles(firstMs, lastMs).concat(buffered) ?? buffered;
   }
 
   #listInRange(firstMs = Number.NEGATIVE_INFINITY): readonly BlockHandle[] {
-    if (this.#parts === undefined) return this.#listHandles();
+    if (this.#parts === undefined && !(this.#buffered instanceof SharedPart))
+      return this.#listHandles();
     const { from, through } = this.#query;
     return this.#listHandles(Math.max(firstMs, nsToMsCeil(from)), nsToMsCeil(through));
   }
@@ -237,6 +240,8 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
     const firstMs = this.#hasDuplicates ? -Infinity : nsToMsCeil(selected.minTime);
     const listed = this.#listHandles(firstMs, nsToMsCeil(selected.maxTime));
     let firstPosition = this.#parts?.countRowsBefore(firstMs) ?? 0;
+    if (this.#buffered instanceof SharedPart)
+      firstPosition += this.#buffered.countRowsBefore(firstMs);
     let nextSelected = 0;
     for (const handles of groupOverlappingBlocks(listed)) {
       if (nextSelected === positions.length) break;

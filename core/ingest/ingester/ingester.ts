@@ -218,7 +218,7 @@ export class Ingester implements Pusher {
           failure ??= { error: new Unavailable(this.#rejectReason) };
         if (failure !== undefined) break;
       }
-      const batch = appender.appendBatch(slices);
+      const batch = appender.appendBatch(slices, this.memory.getRowBuffer(this.instance(tenant)));
       this.memory.reserve(batch.grownBytes);
       batches.push(batch);
       this.liveIndex?.notePush(this.instance(tenant), batch);

@@ -34,7 +34,7 @@ test("indexing a spilled chunk reads its part once", async () => {
   const builder = createChunk();
   builder.append(rowsToBlock([[TIME, "line"]]), 0);
   await builder.freeze();
-  const [part] = builder.parts!.list;
+  const [part] = builder.encodedParts;
   const bytes = await part!.read();
   let reads = 0;
   const read = async () => {

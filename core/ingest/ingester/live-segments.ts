@@ -345,7 +345,7 @@ class SegmentDraft {
     const lease = new BufferLease();
     try {
       const handles = listParts(nsToMsCeil(from))
-        .concat(builder.bufferedHandles(lease))
+        .concat(builder.bufferedHandles(lease, nsToMsCeil(from)))
         .filter((handle) => handle.maxTime >= from);
       coverage.beginIndexing(maxTime);
       for (const overlapping of groupOverlappingBlocks(handles)) {

@@ -55,7 +55,7 @@ export class PartFiles {
 
   /** Queues the parts that a chunk has in memory. If a write fails, they stay there. */
   async add(chunk: MemChunk): Promise<void> {
-    for (const part of chunk.builder.parts?.list ?? [])
+    for (const part of chunk.builder.encodedParts)
       if (part.file === undefined) await this.#addPart(part, chunk);
   }
 
@@ -87,7 +87,7 @@ export class PartFiles {
     for (const chunk of instances.chunks()) {
       if (++visited % CHUNKS_PER_STEP === 0) await pacer.step();
       if (chunk.indexed) continue;
-      for (const part of chunk.builder.parts?.list ?? []) {
+      for (const part of chunk.builder.encodedParts) {
         if (!sources.has(part.file) || !this.isWritable) continue;
         // A file that cannot be read must not keep the others from being emptied.
         await this.#addPart(part, chunk).catch((error) => failures.push(error));
@@ -115,7 +115,7 @@ export class PartFiles {
   #retireUnused(instances: InstanceMap): void {
     for (const usage of this.#usage.values()) usage.usedBytes = usage.unstoredBytes = 0;
     for (const { builder, indexed } of instances.chunks()) {
-      for (const { file, size } of builder.parts?.list ?? []) {
+      for (const { file, size } of builder.encodedParts) {
         if (file === undefined) continue;
         const usage = this.#usage.get(file)!;
         usage.usedBytes += size;

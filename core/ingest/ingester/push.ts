@@ -20,6 +20,7 @@ import {
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Meter } from "../../ports/meter.ts";
+import type { RowBuffer } from "../../storage/chunk/row-generation.ts";
 import {
   BatchGroup,
   type EntriesToLog,
@@ -106,7 +107,7 @@ export class PushAppender {
    * Appends a batch to memory and returns what must be written to the WAL. Streams are looked up
    * again for each batch, since a flush in between may have removed them.
    */
-  appendBatch(batch: readonly StreamSlice[]): AppendedBatch {
+  appendBatch(batch: readonly StreamSlice[], rowBuffer?: RowBuffer): AppendedBatch {
     const newSeries = new Set<Stream>();
     const logged: Stream[] = [];
     const groups: EntriesToLog[] = [];
@@ -125,7 +126,7 @@ export class PushAppender {
       const stream = known[index] ?? find(slice) ?? this.#createStream(slice);
       if (stream === undefined) continue;
       if (stream.needsSeriesRecord) newSeries.add(stream);
-      const appended = this.#append(stream, slice, nowMs);
+      const appended = this.#append(stream, slice, nowMs, rowBuffer);
       filledChunkBytes += appended.filledChunkBytes;
       const chunk = lastChunks[index];
       grownBytes +=
@@ -149,7 +150,7 @@ export class PushAppender {
     return this.#errors.length > 0 ? mergeRejections(this.#errors) : undefined;
   }
 
-  #append(stream: Stream, slice: StreamSlice, nowMs: number): AppendResult {
+  #append(stream: Stream, slice: StreamSlice, nowMs: number, rowBuffer?: RowBuffer): AppendResult {
     const { pushed } = slice;
     const { settings, rates, chunkFactory } = this.#deps;
     const { tenant } = this.#instance;
@@ -170,6 +171,7 @@ export class PushAppender {
       maxListedErrors: settings.maxReturnedStreamErrors - (current.rejections?.listed.length ?? 0),
       newChunk: chunkFactory,
       settings,
+      rowBuffer,
     });
     if (shardStreams.enabled && appended.count > 0 && !current.isCounted) {
       rates.add(tenant, stream, countLineBytes(pushed));

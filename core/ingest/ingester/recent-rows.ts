@@ -8,6 +8,7 @@
  */
 
 import { getViews } from "../../lib/bytes/block-views.ts";
+import { IntList } from "../../lib/bytes/int-list.ts";
 import { release } from "../../lib/bytes/release.ts";
 import { compareTimes, joinHalves } from "../../lib/bytes/timestamp-lanes.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
@@ -15,7 +16,6 @@ import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import type { RowRange } from "../../model/row-range.ts";
 import { sameLine } from "../../storage/chunk/deduplicate.ts";
 import { packRow } from "../../storage/chunk/packed-rows.ts";
-import { IntList } from "../../storage/segment/int-list.ts";
 import type { PackedRange } from "../../storage/segment/memory-group-task.ts";
 import type { MemChunk } from "./stream.ts";
 

@@ -29,11 +29,20 @@ export interface StreamSummary extends StreamVolume {
   readonly throughMs: number;
 }
 
+let nextSequence = 0;
+
+function takeSequence(): number {
+  nextSequence = (nextSequence + 1) | 0;
+  return nextSequence;
+}
+
 export class Stream implements StreamId {
   readonly labels: Labels;
   readonly labelText: string;
   readonly fingerprint: bigint;
   readonly hash32: number;
+  /** Ascends, until it wraps around, in the order in which a tenant's streams are listed. */
+  readonly sequence = takeSequence();
   /** A slot in which `StreamInterner` caches this stream's number; 0 if unassigned. */
   cachedNumber = 0;
   readonly chunks: MemChunk[] = [];

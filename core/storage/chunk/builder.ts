@@ -7,7 +7,6 @@
  */
 
 import { release } from "../../lib/bytes/release.ts";
-import { snappyFrame } from "../../lib/compress/snappy-frame.ts";
 import type { Block } from "../../model/block.ts";
 import type { ReadLease } from "../../model/read-lease.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
@@ -15,12 +14,12 @@ import type { BlockHandle } from "../../ports/log-source.ts";
 import { type ChunkCheckpoint, encodeHead, readCheckpoint } from "./checkpoint.ts";
 import type { BlockFormat, CutBlock } from "./cut-block.ts";
 import { CutBlocks } from "./cut-block.ts";
-import { writeChunk } from "./encode.ts";
 import { HeadBlock } from "./head.ts";
 import { MAX_BLOCK_ROWS, MAX_BLOCKS_WITHOUT_TARGET_SIZE } from "./layout.ts";
 import { computeTimeBounds, groupOverlappingBlocks, mergeBlocks } from "./merge.ts";
 import { metadataBytes } from "./metadata-bytes.ts";
 import { SmallHead } from "./small-head.ts";
+import { encodeSmallPart } from "./small-part.ts";
 import { SymbolTable } from "./symbol-table.ts";
 
 export interface ChunkOptions extends BlockFormat {
@@ -38,9 +37,6 @@ export type MaybeYield = () => Promise<void> | undefined;
 
 /** Rows of one timestamp may grow a block to this multiple of the block size. */
 const MAX_BLOCK_GROWTH_FACTOR = 4;
-
-/** Compressing fewer bytes of rows saves too little. */
-const MIN_COMPRESSED_BYTES = 2 << 10;
 
 /** A shared table that always stays empty. */
 const NO_SYMBOLS = new SymbolTable();
@@ -269,21 +265,12 @@ export class ChunkBuilder {
     return { data: this.#blocks.writeForCheckpoint(this.#symbols, this.#options), head };
   }
 
-  /**
-   * Encodes `smallContent` for a checkpoint, as a chunk of one block. It uses Snappy at most, because
-   * setting up another codec costs more than compressing so little.
-   */
+  /** Encodes `smallContent` for a checkpoint, as a chunk of one block. */
   encodeSmallContent(): Uint8Array {
     const head = this.smallContent!;
     const { rows, minTime, maxTime, size: uncompressedSize } = head;
-    const isCompressed = uncompressedSize >= MIN_COMPRESSED_BYTES;
-    const compressed = isCompressed ? snappyFrame(head.payload()) : head.payload();
-    return writeChunk({
-      format: this.#options.format,
-      encoding: isCompressed ? ENCODINGS.snappy : ENCODINGS.none,
-      symbols: { count: this.#symbols.count, compressed: this.#symbols.encode() },
-      blocks: [{ rows, minTime, maxTime, uncompressedSize, compressed }],
-    });
+    const block = { rows, minTime, maxTime, uncompressedSize };
+    return encodeSmallPart(head.payload(), block, this.#symbols, this.#options.format);
   }
 
   async #closeAsync(maybeYield?: MaybeYield): Promise<Uint8Array> {

@@ -14,6 +14,7 @@ import type { BlockFormat } from "./cut-block.ts";
 import { type ChunkTable, decodeBlock, readTable, tryReadVerified } from "./decode.ts";
 import { CHECKSUM_SIZE } from "./layout.ts";
 import { computeTimeBounds } from "./merge.ts";
+import type { SharedPart } from "./shared-rows.ts";
 import { decodeSharedSymbols } from "./shared-symbols.ts";
 
 type EncodedSymbols = NonNullable<InMemoryBlock["symbols"]>;
@@ -91,6 +92,10 @@ export class ChunkPart extends CompactTimeRange {
     return source instanceof Uint8Array ? source : source.read(this.#offset, this.size);
   }
 
+  countRowsBefore(firstMs: number): number {
+    return this.lastMs < firstMs ? this.rows : 0;
+  }
+
   /** Appends a handle for each block to `handles`. */
   addHandles(handles: BlockHandle[], format: BlockFormat): void {
     for (let index = 0; index < this.blockCount; index++) {
@@ -158,18 +163,23 @@ function decode(
   return decodeBlock(compressed, { rows, uncompressedSize: bytes }, options);
 }
 
+/** Shared rows count as a part once other rows follow them. They are encoded later. */
+export type Part = ChunkPart | SharedPart;
+
 /** The parts of a chunk in the order of their rows' arrival, with their totals. It is immutable. */
 export class PartList extends CompactTimeRange {
-  readonly list: readonly ChunkPart[];
+  readonly list: readonly Part[];
   readonly format: BlockFormat;
   readonly rows: number = 0;
   readonly rowBytes: number = 0;
   readonly symbolBytes: number = 0;
   readonly size: number = 0;
   readonly blockCount: number = 0;
+  /** The oldest generation of the shared rows among them. */
+  readonly firstGeneration: number | undefined;
 
   /** The list must not be empty. */
-  constructor(list: readonly ChunkPart[], format: BlockFormat) {
+  constructor(list: readonly Part[], format: BlockFormat) {
     super(computeTimeBounds(list, undefined));
     this.list = list;
     this.format = format;
@@ -179,13 +189,14 @@ export class PartList extends CompactTimeRange {
       this.symbolBytes += part.symbolBytes;
       this.size += part.size;
       this.blockCount += part.blockCount;
+      if (!(part instanceof ChunkPart)) this.firstGeneration ??= part.firstGeneration;
     }
   }
 
-  /** Counts the rows of the parts that end before a millisecond. */
+  /** Counts the rows that `handles` leaves out because they are before a millisecond. */
   countRowsBefore(firstMs: number): number {
     let rows = 0;
-    for (const part of this.list) if (part.lastMs < firstMs) rows += part.rows;
+    for (const part of this.list) rows += part.countRowsBefore(firstMs);
     return rows;
   }
 
@@ -193,8 +204,11 @@ export class PartList extends CompactTimeRange {
   handles(firstMs = -Infinity, lastMs = Infinity): BlockHandle[] {
     const handles: BlockHandle[] = [];
     if (this.lastMs < firstMs) return handles;
-    for (const part of this.list)
-      if (part.lastMs >= firstMs && part.firstMs <= lastMs) part.addHandles(handles, this.format);
+    for (const part of this.list) {
+      if (part.lastMs < firstMs || part.firstMs > lastMs) continue;
+      if (part instanceof ChunkPart) part.addHandles(handles, this.format);
+      else handles.push(...part.handles(firstMs, lastMs));
+    }
     return handles;
   }
 }

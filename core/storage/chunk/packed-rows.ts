@@ -1,6 +1,6 @@
 /**
  * An encoding of rows that needs no symbol table, so that rows of any streams can be joined by
- * copying their bytes, and sent to another thread as one buffer. It is never stored.
+ * copying their bytes, and sent to another thread as one buffer. Only scratch files store it.
  *
  *     timestamp (8 bytes, little-endian) | size | line | number of pairs | size, name, size, value ...
  *
@@ -8,6 +8,7 @@
  */
 import { getViews } from "../../lib/bytes/block-views.ts";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import { sharedTextCache } from "../../lib/bytes/text-cache.ts";
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
@@ -56,4 +57,29 @@ export function unpackLines({ rows, bytes }: PackedRows): Block {
     for (let left = 2 * cursor.uvarint(); left > 0; left--) cursor.skip(cursor.uvarint());
   }
   return { rows, times, text: bytes, starts, ends };
+}
+
+/** Like `unpackLines`, with the metadata. */
+export function unpackRows(packed: PackedRows): Block {
+  const block = unpackLines(packed);
+  const { rows, text, ends } = block;
+  const indexes = new Map<string, number>();
+  const pairStarts = new Uint32Array(rows + 1);
+  const pairs: number[] = [];
+  const cursor = new ByteCursor(text);
+  for (let row = 0; row < rows; row++) {
+    cursor.skip(ends[row]! - cursor.offset);
+    for (let left = 2 * cursor.uvarint(); left > 0; left--) {
+      const size = cursor.uvarint();
+      const symbol = sharedTextCache.read(text, cursor.offset, cursor.offset + size);
+      cursor.skip(size);
+      const index = indexes.get(symbol) ?? indexes.size;
+      if (index === indexes.size) indexes.set(symbol, index);
+      pairs.push(index);
+    }
+    pairStarts[row + 1] = pairs.length / 2;
+  }
+  if (pairs.length === 0) return block;
+  const metadata = { symbols: [...indexes.keys()], pairStarts, pairs: new Uint32Array(pairs) };
+  return { rows, times: block.times, text, starts: block.starts, ends, metadata };
 }

@@ -36,7 +36,7 @@ function createRow(random: Random, time: number): TestRow {
 
 async function spill(chunk: UnflushedChunk): Promise<void> {
   await chunk.freeze();
-  for (const part of chunk.parts?.list ?? [])
+  for (const part of chunk.encodedParts)
     part.moveTo(createSpillFile(Uint8Array.of(0, ...(await part.read()))), 1);
 }
 
@@ -161,7 +161,7 @@ test("damage to a spilled part of one or several blocks is reported", async () =
     const random = new Random(rows);
     for (let time = 0; time < rows; time++) chunk.append(rowsToBlock([createRow(random, time)]), 0);
     await chunk.freeze();
-    const part = chunk.parts!.list[0]!;
+    const part = chunk.encodedParts[0]!;
     const bytes = (await part.read()).slice();
     bytes[bytes.length >> 2]! ^= 1;
     part.moveTo(createSpillFile(bytes), 0);

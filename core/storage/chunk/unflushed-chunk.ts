@@ -3,7 +3,8 @@
  * buffer. `freeze` turns the buffer into a part (chunk-part.ts), which can move to a file, and the
  * chunk stays open. `encode` assembles the parts into one chunk with blocks of the full size.
  *
- * A busy stream fills its chunk without a freeze, so its rows are compressed only once.
+ * A busy stream fills its chunk without a freeze, so its rows are compressed only once. Among many
+ * streams, a quiet one has shared rows (shared-rows.ts) in place of a buffer.
  */
 
 import { BufferLease } from "../../lib/bytes/buffer-pool.ts";
@@ -13,11 +14,14 @@ import { nsToMsCeil } from "../../model/time.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import { ChunkBuilder, type ChunkOptions, type MaybeYield } from "./builder.ts";
 import { type ChunkCheckpoint, encodeEmptyHead } from "./checkpoint.ts";
-import { ChunkPart, PartList } from "./chunk-part.ts";
+import { ChunkPart, type Part, PartList } from "./chunk-part.ts";
 import { readTable } from "./decode.ts";
 import { MAX_BLOCK_ROWS, MAX_BLOCKS_WITHOUT_TARGET_SIZE } from "./layout.ts";
 import { computeTimeBounds } from "./merge.ts";
+import type { RowBuffer } from "./row-generation.ts";
+import { SharedPart, SharedRows } from "./shared-rows.ts";
 import type { SmallHead } from "./small-head.ts";
+import { encodePackedPart } from "./small-part.ts";
 
 /** The memory of a buffer's objects, and of the array that holds a part's bytes. */
 const SMALL_BUFFER_OVERHEAD_BYTES = 500;
@@ -31,6 +35,9 @@ const MIN_JOINED_PARTS = 6;
 const MIN_JOIN_GROWTH = 3;
 const MIN_DEFERRED_JOIN_PARTS = 3 * MIN_JOINED_PARTS;
 const READ_AHEAD_BYTES = 128 << 10;
+/** Shared rows that fill this many blocks are encoded, which shows how well the chunk compresses. */
+const MAX_SHARED_BLOCKS = 2;
+const MAX_SMALL_PART_BYTES = 256 << 10;
 
 /**
  * Replicas freeze at different times, so their parts differ in size, yet they should end a chunk at
@@ -40,6 +47,8 @@ const READ_AHEAD_BYTES = 128 << 10;
 const SIZE_CHECK_FACTOR = 1.25;
 /** Between those checks, a chunk is full at this multiple of the target size. */
 const MAX_OVERSIZE_FACTOR = 1.5;
+
+const NO_PARTS: readonly ChunkPart[] = [];
 
 /** A part or a buffer, as a checkpoint saves it. */
 export interface SavedRows extends ChunkCheckpoint {
@@ -54,6 +63,10 @@ export class UnflushedChunk {
   /** The former buffer, while it is being compressed. Its rows follow those of the parts. */
   #frozen: ChunkBuilder | undefined;
   #buffer: ChunkBuilder | undefined;
+  /** The rows that follow those of the parts, if there is no buffer. */
+  #shared: SharedRows | undefined;
+  /** Whether the buffer has a row that could not be shared, as when it was out of order. */
+  #needsBuffer = false;
   #freezing: Promise<void> | undefined;
   /** The bytes of rows at which the size is checked next; 0 before the first freeze. */
   #nextCheckBytes = 0;
@@ -102,6 +115,30 @@ export class UnflushedChunk {
     return this.#parts;
   }
 
+  /** The parts that are not shared rows. */
+  get encodedParts(): readonly ChunkPart[] {
+    return this.#parts?.list.filter((part) => part instanceof ChunkPart) ?? NO_PARTS;
+  }
+
+  /** The packed size of the shared rows that follow the parts. */
+  get sharedBytes(): number {
+    return this.#shared?.size ?? 0;
+  }
+
+  /** The oldest generation that has rows of this chunk, or Infinity. */
+  get firstGeneration(): number {
+    return this.#parts?.firstGeneration ?? this.#shared?.firstGeneration ?? Infinity;
+  }
+
+  get hasManySharedRows(): boolean {
+    return this.sharedBytes >= MAX_SHARED_BLOCKS * this.#options.blockSize;
+  }
+
+  /** Whether the chunk has a buffer, and could share its next rows if that were frozen. */
+  get couldShare(): boolean {
+    return !this.#needsBuffer && (this.#buffer?.rows ?? 0) > 0;
+  }
+
   /** Format 3 drops structured metadata. */
   get storesMetadata(): boolean {
     return this.#options.format >= 4;
@@ -114,18 +151,18 @@ export class UnflushedChunk {
   /** Counted like `HeadBlock.size`. */
   get rowBytes(): number {
     const inBuffers = (this.#frozen?.rowBytes ?? 0) + (this.#buffer?.rowBytes ?? 0);
-    return (this.#parts?.rowBytes ?? 0) + inBuffers;
+    return (this.#parts?.rowBytes ?? 0) + (this.#shared?.rowBytes ?? 0) + inBuffers;
   }
 
   /** As in `ChunkBuilder`, except that a symbol counts once in each part. */
   get uncompressedSize(): number {
-    const inParts = this.#parts === undefined ? 0 : this.#parts.rowBytes + this.#parts.symbolBytes;
+    const inParts = measureUncompressed(this.#parts) + measureUncompressed(this.#shared);
     return inParts + (this.#frozen?.uncompressedSize ?? 0) + (this.#buffer?.uncompressedSize ?? 0);
   }
 
   get compressedSize(): number {
     const inBuffers = (this.#frozen?.compressedSize ?? 0) + (this.#buffer?.compressedSize ?? 0);
-    return (this.#parts?.size ?? 0) + inBuffers;
+    return (this.#parts?.size ?? 0) + this.sharedBytes + inBuffers;
   }
 
   /** How full the chunk is, 1 for full. */
@@ -149,7 +186,7 @@ export class UnflushedChunk {
   get memoryBytes(): number {
     if (!this.#mayHavePartsInMemory) return this.bufferBytes;
     let partBytes = 0;
-    for (const { file, size } of this.#parts!.list)
+    for (const { file, size } of this.encodedParts)
       if (file === undefined) partBytes += PART_OVERHEAD_BYTES + size;
     this.#mayHavePartsInMemory = partBytes > 0;
     return this.bufferBytes + partBytes;
@@ -157,6 +194,10 @@ export class UnflushedChunk {
 
   /** Returns the first and last timestamp, both inclusive. The chunk must not be empty. */
   bounds(): { minTime: bigint; maxTime: bigint } {
+    const shared = this.#shared;
+    if (shared !== undefined && this.#parts !== undefined)
+      return computeTimeBounds([shared], this.#parts);
+    if (shared !== undefined) return { minTime: shared.minTime, maxTime: shared.maxTime };
     const buffered = this.#buffer?.rows ? this.#buffer.bounds() : undefined;
     if (buffered !== undefined && this.#nextCheckBytes === 0) return buffered;
     const parts = this.#parts;
@@ -181,23 +222,41 @@ export class UnflushedChunk {
 
   /** Whether the row fits. If not, the caller starts a new chunk. */
   hasSpaceFor(rows: Block, row: number): boolean {
-    const buffer = this.#ensureBuffer();
-    if (!buffer.hasSpaceFor(rows, row)) return false;
-    if (this.#nextCheckBytes === 0) return true;
+    if (this.#nextCheckBytes === 0) return this.#ensureBuffer().hasSpaceFor(rows, row);
     const { targetSize, blockSize } = this.#options;
     const { rowBytes, compressedSize } = this;
     if (targetSize <= 0) return rowBytes < MAX_BLOCKS_WITHOUT_TARGET_SIZE * blockSize;
-    if (rowBytes < this.#nextCheckBytes) return compressedSize < MAX_OVERSIZE_FACTOR * targetSize;
-    // The head is assumed to compress like the other rows.
-    const { headSize } = buffer;
-    const size = ((compressedSize - headSize) * rowBytes) / Math.max(1, rowBytes - headSize);
-    if (Math.min(size, compressedSize) * Math.sqrt(SIZE_CHECK_FACTOR) >= targetSize) return false;
+    const lineBytes = rows.ends[row]! - rows.starts[row]!;
+    if (compressedSize + lineBytes >= MAX_OVERSIZE_FACTOR * targetSize) return false;
+    if (rowBytes < this.#nextCheckBytes) return true;
+    if (this.#estimateStoredSize() * Math.sqrt(SIZE_CHECK_FACTOR) >= targetSize) return false;
     this.#planSizeCheck();
+    return true;
+  }
+
+  /**
+   * Adds a row to the shared ones, unless the chunk has a buffer or now needs one. A chunk that has
+   * filled a block within one generation is busy, and compresses its rows itself.
+   */
+  tryShare(rows: Block, row: number, buffer: RowBuffer, order: number): boolean {
+    if (this.#shared === undefined && (this.#frozen !== undefined || this.#buffer?.rows))
+      return false;
+    const shared = this.#shared ?? new SharedRows(buffer);
+    const isBusy = shared.openBytes >= this.#options.blockSize;
+    const metadata = this.storesMetadata ? rows.metadata : undefined;
+    this.#needsBuffer = isBusy || !shared.tryAppend(rows, row, metadata, order);
+    if (this.#needsBuffer) return false;
+    this.#shared = shared;
+    this.#buffer = undefined;
+    this.#rows++;
+    this.#lastMs = Number.NaN;
+    if (this.#nextCheckBytes === 0) this.#planSizeCheck();
     return true;
   }
 
   /** Only a duplicate within the buffer's head is detected. Readers and `encode` drop the others. */
   append(rows: Block, row: number, end?: number): "appended" | "duplicate" {
+    if (this.#shared !== undefined) this.#stopSharing(this.#shared);
     const outcome = this.#ensureBuffer().append(rows, row, end);
     if (outcome === "appended") this.#rows++;
     this.#lastMs = Number.NaN;
@@ -206,6 +265,7 @@ export class UnflushedChunk {
 
   /** See `ChunkBuilder.endsWith`. */
   endsWith(rows: Block, row: number): boolean {
+    if (this.#shared?.canFollow(rows, row) === false) this.#stopSharing(this.#shared);
     return this.#buffer?.endsWith(rows, row) ?? false;
   }
 
@@ -215,24 +275,28 @@ export class UnflushedChunk {
     return this.#parts?.handles().concat(buffered) ?? buffered;
   }
 
-  /** Returns the handles that follow those of the parts. */
-  bufferedHandles(lease?: ReadLease): BlockHandle[] {
+  /** Returns the handles that follow those of the parts. It may leave out rows before `firstMs`. */
+  bufferedHandles(lease?: ReadLease, firstMs?: number): BlockHandle[] {
+    if (this.#shared !== undefined) return this.#shared.snapshot().handles(firstMs);
     const handles = this.#buffer?.handles(lease) ?? [];
     return this.#frozen?.handles(lease).concat(handles) ?? handles;
   }
 
-  /** A snapshot of the rows that are in no part, if they are few. */
-  snapshotSmallBuffer(): SmallHead | undefined {
+  /** A snapshot of the rows that are in no part, if they are few or shared. */
+  snapshotSmallBuffer(): SmallHead | SharedPart | undefined {
+    if (this.#shared !== undefined) return this.#shared.snapshot();
     return this.#frozen === undefined ? this.#buffer?.smallContent?.snapshot() : undefined;
   }
 
   /**
    * Compresses the buffered rows into a part in memory. Rows may be appended and read meanwhile.
-   * `defersJoin` leaves more small parts to a later call.
+   * `defersJoin` leaves more small parts to a later call. With `encodesShared`, the shared rows become
+   * parts in memory too, and it rejects if they cannot be read.
    */
-  freeze({ defersJoin = false } = {}): Promise<void> {
+  freeze({ defersJoin = false, encodesShared = false } = {}): Promise<void> {
     this.#freezing ??= this.#freeze(
       defersJoin ? MIN_DEFERRED_JOIN_PARTS : MIN_JOINED_PARTS,
+      encodesShared,
     ).finally(() => {
       this.#freezing = undefined;
     });
@@ -257,8 +321,10 @@ export class UnflushedChunk {
       return { from, to, isPart: builder === this.#frozen, ...builder.toCheckpoint() };
     });
     const head = encodeEmptyHead(this.#options.format);
-    const parts = (this.#parts?.list ?? []).map(async (part): Promise<SavedRows> => {
-      return { from: part.minTime, to: part.maxTime, isPart: true, data: await part.read(), head };
+    const list = (this.#parts?.list ?? []).concat(this.#shared?.snapshot() ?? []);
+    const parts = list.map(async (part): Promise<SavedRows> => {
+      const data = await (part instanceof ChunkPart ? part.read() : this.#encodeShared(part));
+      return { from: part.minTime, to: part.maxTime, isPart: true, data, head };
     });
     return [...(await Promise.all(parts)), ...buffered];
   }
@@ -273,7 +339,7 @@ export class UnflushedChunk {
       if (this.#freezing !== undefined) await this.#freezing;
       // An earlier freeze has failed.
       if (this.#frozen !== undefined) await this.#addPart(this.#frozen);
-      const isAssembled = this.#parts !== undefined;
+      const isAssembled = this.#parts !== undefined || this.#shared !== undefined;
       const stored = isAssembled ? await this.#assemble(maybeYield) : this.#ensureBuffer();
       const bytes = await stored.close(maybeYield);
       if (isAssembled) releaseBlocks(stored);
@@ -300,7 +366,8 @@ export class UnflushedChunk {
   }
 
   #countRows(): void {
-    this.#rows = (this.#parts?.rows ?? 0) + (this.#frozen?.rows ?? 0) + (this.#buffer?.rows ?? 0);
+    const inBuffers = (this.#frozen?.rows ?? 0) + (this.#buffer?.rows ?? 0);
+    this.#rows = (this.#parts?.rows ?? 0) + (this.#shared?.rows ?? 0) + inBuffers;
   }
 
   #updateMsBounds(): void {
@@ -310,9 +377,54 @@ export class UnflushedChunk {
     this.#lastMs = nsToMsCeil(maxTime);
   }
 
-  #setParts(list: readonly ChunkPart[]): void {
+  #setParts(list: readonly Part[]): void {
     this.#parts = new PartList(list, this.#options);
     this.#mayHavePartsInMemory = true;
+  }
+
+  /** Assumes that the head and the shared rows compress like the other rows. */
+  #estimateStoredSize(): number {
+    const { rowBytes, compressedSize } = this;
+    let rawSize = this.#buffer?.headSize ?? 0;
+    let rawRowBytes = rawSize;
+    for (const part of [...(this.#parts?.list ?? []), this.#shared]) {
+      if (part === undefined || part instanceof ChunkPart) continue;
+      rawSize += part.size;
+      rawRowBytes += part.rowBytes;
+    }
+    const size = ((compressedSize - rawSize) * rowBytes) / Math.max(1, rowBytes - rawRowBytes);
+    return Math.min(size, compressedSize);
+  }
+
+  /** The newest rows move into the buffer, so that it recognizes a push that is repeated soon. */
+  #stopSharing(shared: SharedRows): void {
+    const newest = shared.takeOpenRows();
+    this.#detachShared();
+    for (let row = 0; row < (newest?.rows ?? 0); row++) this.#ensureBuffer().append(newest!, row);
+  }
+
+  #detachShared(): void {
+    if (this.#shared?.rows) this.#appendPart(this.#shared.snapshot());
+    this.#shared = undefined;
+  }
+
+  async #encodeShared(part: SharedPart): Promise<Uint8Array> {
+    const { blockSize, format } = this.#options;
+    // Once the chunk has been encoded, a sole part must give the same bytes again.
+    if (part.size < Math.min(blockSize, MAX_SMALL_PART_BYTES) && this.#state === "new") {
+      const { rows, minTime, maxTime, rowBytes: uncompressedSize } = part;
+      const block = { rows, minTime, maxTime, uncompressedSize };
+      return encodePackedPart(await part.read(), block, format);
+    }
+    const builder = await this.#copy(part.handles());
+    builder.cut();
+    await builder.settle();
+    return takeBytes(builder);
+  }
+
+  /** Other parts may have been appended since the replaced ones were listed. */
+  #replaceParts(first: number, count: number, bytes: Uint8Array): void {
+    this.#setParts(this.#parts!.list.toSpliced(first, count, new ChunkPart(bytes)));
   }
 
   #planSizeCheck(): void {
@@ -322,11 +434,14 @@ export class UnflushedChunk {
     this.#nextCheckBytes = bytes;
   }
 
-  async #freeze(minJoinedParts: number): Promise<void> {
+  async #freeze(minJoinedParts: number, encodesShared: boolean): Promise<void> {
     if (this.#state === "encoding" || this.#state === "released") return;
+    if (encodesShared) this.#detachShared();
     // A frozen buffer is left over from a failure, and must become a part first.
     if (this.#frozen === undefined) this.#detachBuffer();
     if (this.#frozen !== undefined) await this.#addPart(this.#frozen);
+    for (const [index, part] of (encodesShared ? (this.#parts?.list ?? []) : []).entries())
+      if (part instanceof SharedPart) this.#replaceParts(index, 1, await this.#encodeShared(part));
     // A join may reorder the symbols, which would change the result of `encode`. It is optional, and
     // queries and flushes report a part that cannot be read.
     if (this.#state === "new") await this.#joinSmallParts(minJoinedParts).catch(() => {});
@@ -344,15 +459,16 @@ export class UnflushedChunk {
       }
     }
     this.#buffer = undefined;
+    this.#needsBuffer = false;
   }
 
-  #appendPart(part: ChunkPart): void {
+  #appendPart(part: Part): void {
     this.#setParts((this.#parts?.list ?? []).concat(part));
   }
 
   async #addPart(frozen: ChunkBuilder): Promise<void> {
     await frozen.settle();
-    this.#appendPart(toPart(frozen));
+    this.#appendPart(new ChunkPart(takeBytes(frozen)));
     this.#frozen = undefined;
   }
 
@@ -363,15 +479,15 @@ export class UnflushedChunk {
     const joined = await this.#copy(new PartList(list.slice(first), this.#options).handles());
     joined.cut();
     await joined.settle();
-    this.#setParts(list.slice(0, first).concat(toPart(joined)));
+    this.#replaceParts(first, list.length - first, takeBytes(joined));
     // The copy has dropped duplicates.
     this.#countRows();
   }
 
   async #assemble(maybeYield?: MaybeYield): Promise<ChunkBuilder> {
-    const { list } = this.#parts!;
-    if (list.length === 1 && !this.#buffer?.rows) {
-      const saved = { data: await list[0]!.read(), head: encodeEmptyHead(this.#options.format) };
+    const first = this.#parts?.list[0];
+    if (first instanceof ChunkPart && first.rows === this.#rows) {
+      const saved = { data: await first.read(), head: encodeEmptyHead(this.#options.format) };
       if (readTable(saved.data).encoding === this.#options.encoding)
         return ChunkBuilder.fromCheckpoint(saved, this.#options);
     }
@@ -401,6 +517,10 @@ export class UnflushedChunk {
   }
 }
 
+function measureUncompressed(rows: PartList | SharedRows | undefined): number {
+  return rows === undefined ? 0 : rows.rowBytes + rows.symbolBytes;
+}
+
 function measureBuffer(builder: ChunkBuilder | undefined): number {
   if (builder === undefined) return 0;
   const overheadBytes = builder.smallContent ? SMALL_BUFFER_OVERHEAD_BYTES : BUFFER_OVERHEAD_BYTES;
@@ -408,10 +528,10 @@ function measureBuffer(builder: ChunkBuilder | undefined): number {
 }
 
 /** Consumes a builder whose rows are all compressed. */
-function toPart(builder: ChunkBuilder): ChunkPart {
-  const part = new ChunkPart(builder.toCheckpoint().data);
+function takeBytes(builder: ChunkBuilder): Uint8Array {
+  const { data } = builder.toCheckpoint();
   releaseBlocks(builder);
-  return part;
+  return data;
 }
 
 function releaseBlocks({ blocks }: ChunkBuilder): void {
@@ -419,7 +539,7 @@ function releaseBlocks({ blocks }: ChunkBuilder): void {
 }
 
 /** Returns the first of the trailing parts that are worth joining, if any are. */
-function findJoinStart(parts: readonly ChunkPart[], minParts: number): number | undefined {
+function findJoinStart(parts: readonly Part[], minParts: number): number | undefined {
   let start: number | undefined;
   let totalBytes = 0;
   let largestBytes = 0;

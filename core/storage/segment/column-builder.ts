@@ -9,12 +9,12 @@
  * from the chunk. Empty values are always kept, so the column still tells which rows have a value.
  */
 import { toDataView } from "../../lib/bytes/copy.ts";
+import { IntList } from "../../lib/bytes/int-list.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { decodeText, sanitizeText } from "../../logql/stages/decode-text.ts";
 import { unescapeText } from "../../logql/stages/json-unescape.ts";
 import { type Column, FIRST_VALUE, UNKNOWN } from "../../ports/chunk-index.ts";
 import { encodeColumn, NEXT_VALUE } from "./column.ts";
-import { IntList } from "./int-list.ts";
 import { Interner } from "./interner.ts";
 
 /**

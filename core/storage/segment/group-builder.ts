@@ -4,6 +4,7 @@
  * sections. See FORMAT.md.
  */
 
+import { IntList } from "../../lib/bytes/int-list.ts";
 import { type Block, lineBytes } from "../../model/block.ts";
 import type { Timestamps } from "../../ports/chunk-index.ts";
 import type { Codecs } from "../../ports/codecs.ts";
@@ -13,7 +14,6 @@ import { NO_VALUE } from "./column-builder.ts";
 import { computeDigests, encodeDigests } from "./digests.ts";
 import type { GroupEntry, MetadataEntry } from "./footer.ts";
 import type { IdIndexBuilder } from "./id-index-builder.ts";
-import { IntList } from "./int-list.ts";
 import { LineParser, type ParsedLines, type Pause } from "./line-parser.ts";
 import { MetadataBuilder } from "./metadata-builder.ts";
 import { encodeParts } from "./section-codec.ts";

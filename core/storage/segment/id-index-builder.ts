@@ -7,10 +7,10 @@
  * and searches must always read that block.
  */
 
+import { IntList } from "../../lib/bytes/int-list.ts";
 import type { Block } from "../../model/block.ts";
 import { findRowKeys, SCHEMES, type Scheme } from "./id-keys.ts";
 import { choosePageCount, encodeIdPage, SLOT_BITS, SLOT_COUNT } from "./id-pages.ts";
-import { IntList } from "./int-list.ts";
 import { LIST_ITEMS } from "./line-kernel.ts";
 import type { Pause } from "./line-parser.ts";
 import type { CopiedBlock } from "./segment-copier.ts";

@@ -5,9 +5,9 @@
  * entries, `slot in the page * block count + block`, sorted and as Golomb-coded gaps.
  */
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import { IntList } from "../../lib/bytes/int-list.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { chooseOrder, GolombReader, GolombWriter } from "./golomb.ts";
-import { IntList } from "./int-list.ts";
 
 /**
  * Every new index has 2^30 slots and a power of two of pages. Its entries can then move to another

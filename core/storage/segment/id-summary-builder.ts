@@ -3,6 +3,8 @@
  * Pages are ordered by slot, so a part needs one range of each member, and memory follows the size
  * of a part instead of that of the day.
  */
+
+import { IntList } from "../../lib/bytes/int-list.ts";
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import type { IndexAccess } from "../../ports/chunk-index.ts";
 import type { Codecs } from "../../ports/codecs.ts";
@@ -11,7 +13,6 @@ import { encodeFooter, type Footer, type SummaryEntry } from "./footer.ts";
 import { describeGroups } from "./group-search.ts";
 import { choosePageCount, decodeIdPage, encodeIdPage, SLOT_COUNT } from "./id-pages.ts";
 import { SummaryChunks } from "./id-summary.ts";
-import { IntList } from "./int-list.ts";
 import type { Pause } from "./line-parser.ts";
 import type { Segment } from "./reader.ts";
 import { type Section, SectionWriter } from "./section-writer.ts";

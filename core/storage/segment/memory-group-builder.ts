@@ -6,6 +6,7 @@
 
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import { IntList } from "../../lib/bytes/int-list.ts";
 import { sharedTextCache } from "../../lib/bytes/text-cache.ts";
 import { toLanes, toMsCeil } from "../../lib/bytes/timestamp-lanes.ts";
 import { metadataName } from "../../lib/labels/metadata-name.ts";
@@ -16,7 +17,6 @@ import { type PackedRows, unpackLines } from "../chunk/packed-rows.ts";
 import { MAX_SHORT_VALUE_BYTES, VERBATIM } from "./column-builder.ts";
 import { hashBytes, hashString } from "./hash.ts";
 import { findRowKeys, pairKey } from "./id-keys.ts";
-import { IntList } from "./int-list.ts";
 import { LIST_ITEMS } from "./line-kernel.ts";
 import { LineParser, type Pause } from "./line-parser.ts";
 import {

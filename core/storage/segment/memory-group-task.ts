@@ -1,9 +1,10 @@
 /** The input of a `MemoryGroup` as plain data, so that another thread can build it. */
+
+import { IntList } from "../../lib/bytes/int-list.ts";
 import { release } from "../../lib/bytes/release.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block } from "../../model/block.ts";
 import { type PackedRows, packRow } from "../chunk/packed-rows.ts";
-import { IntList } from "./int-list.ts";
 import type { Pause } from "./line-parser.ts";
 import type { MemoryGroupData } from "./memory-group.ts";
 import { MAX_LINE_BYTES, MemoryGroupBuilder } from "./memory-group-builder.ts";

@@ -8,10 +8,10 @@
  * ("order") is chosen per list. See FORMAT.md.
  */
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import type { IntList } from "../../lib/bytes/int-list.ts";
 import type { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { chooseOrder, GolombReader, GolombWriter } from "./golomb.ts";
-import type { IntList } from "./int-list.ts";
 import { addRange } from "./row-set.ts";
 
 const GAPS = 0;

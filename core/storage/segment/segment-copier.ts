@@ -5,6 +5,8 @@
  * The builder interns only the terms and values that the copied rows use, so nothing of the other
  * chunks reaches the new segment.
  */
+
+import { IntList } from "../../lib/bytes/int-list.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import { type Codes, type Column, readCode, type Timestamps } from "../../ports/chunk-index.ts";
@@ -21,7 +23,6 @@ import {
   readFooterSize,
 } from "./footer.ts";
 import { decodeIdPage, SLOT_BITS } from "./id-pages.ts";
-import { IntList } from "./int-list.ts";
 import type { ParsedLines, Pause } from "./line-parser.ts";
 import { appendPostings } from "./postings.ts";
 import { packRowLists, type RowLists, toCodes } from "./row-lists.ts";

@@ -8,13 +8,13 @@
  * field. A line without a shape is left for queries to parse.
  */
 
+import { IntList } from "../../lib/bytes/int-list.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import type { Codes, Shapes } from "../../ports/chunk-index.ts";
 import { joinPlanes, splitPlanes } from "./byte-planes.ts";
 import { unknownColumn } from "./column.ts";
 import { ColumnBuilder, ValueCopier, type ValueDictionary } from "./column-builder.ts";
-import { IntList } from "./int-list.ts";
 import {
   listStart,
   packRowLists,

@@ -10,6 +10,7 @@
 
 import { hexValue } from "../../lib/bytes/ascii.ts";
 import { growArray, toDataView } from "../../lib/bytes/copy.ts";
+import { IntList } from "../../lib/bytes/int-list.ts";
 import { release } from "../../lib/bytes/release.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
@@ -25,7 +26,6 @@ import {
 } from "./byte-classes.ts";
 import { splitPlanes } from "./byte-planes.ts";
 import { mix } from "./hash.ts";
-import { IntList } from "./int-list.ts";
 import { Interner } from "./interner.ts";
 import {
   ENTRY_SIZE,

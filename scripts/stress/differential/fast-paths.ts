@@ -52,6 +52,7 @@ const PROBES: Record<FastPathName, readonly [setup: string, TestRequest]> = {
   streamPasses: ["passes", instant('sum(count_over_time({app=~".+"} [3h]))')],
   indexThread: ["memory-merged", COUNT],
   recentRows: ["memory-merged", COUNT],
+  sharedRows: ["shared-rows", COUNT],
   blockReads: ["long-range", lines('{app="bulk"} |= "panic disk"')],
   directRuns: ["tenants", graph('sum by (env) (count_over_time({app="small"} [30m]))')],
   paneReuse: ["indexed", COUNT],

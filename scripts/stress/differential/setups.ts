@@ -146,6 +146,23 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     };
   },
 
+  /** Lines in the files that quiet chunks share, and in parts made of them. Some are indexed. */
+  async "shared-rows"(testbed) {
+    const { streams } = testbed.data;
+    const ingester = { ...KEEPS_CHUNKS.ingester, chunk_block_size: 65_536, wal: { enabled: true } };
+    const fastPaths = `${AS_IN_A_FLEET.fastPaths},sharedRows.minStreams=0,sharedRows.generationBytes=50000`;
+    const { url } = await testbed.serve(testbed.createFolder(), { ingester }, { fastPaths });
+    const slices = 100;
+    for (let slice = 0; slice < slices; slice++) {
+      await push(url, timeSlice(streams, slice / slices, (slice + 1) / slices));
+      if (slice === 0.8 * slices) await waitForCut(url);
+    }
+    const repeated = streams.filter((_, index) => index % 4 === 0);
+    await push(url, timeSlice(repeated, 0.9, 0.95));
+    await testbed.requestDeletions(url);
+    return { ...queryOnce({ url }), pathUsage: memoryIndexUsage(url) };
+  },
+
   /** Lines in memory, in segments that were cut before and after late and repeated lines came. */
   async "memory-cut"(testbed) {
     const { streams } = testbed.data;

@@ -11,6 +11,7 @@ import { DAY_MS } from "../../../core/model/schema.ts";
 import { literalTenant, type Tenant } from "../../../core/model/tenant.ts";
 import { msToNs } from "../../../core/model/time.ts";
 import type { Querier } from "../../../core/query/engine/querier.ts";
+import { chooseSharedRows } from "../../../core/server/roles/testing/feature-usage.ts";
 import { queryLines } from "../../../core/server/roles/testing/line-queries.ts";
 import { AMPLE_BUDGET_BYTES } from "../../../core/server/roles/testing/sim-server.ts";
 import { parseRequestKey } from "../../../core/storage/deletes/request-objects.ts";
@@ -130,7 +131,8 @@ export async function runStorage(seed: number, { setup, print }: RunOptions = {}
   // streams to stay unlisted.
   const unlisted = seed % 2 === 0 ? ",unlistedStreams.minStreams=1" : "";
   const byRuns = seed % 4 === 0 ? ",directRuns.cachedMinStreams=0" : "";
-  configureFastPaths(`idSummary.minSegments=1,spread.minBytes=0${unlisted}${byRuns}`);
+  const shared = chooseSharedRows(seed);
+  configureFastPaths(`idSummary.minSegments=1,spread.minBytes=0${unlisted}${byRuns}${shared}`);
   takeFastPathUses();
   try {
     return await new StorageRun(new SimEnvironment(seed, print), setup).run();

@@ -15,7 +15,7 @@ import type { SimMember } from "./cluster.ts";
 import { HEARTBEAT_TIMEOUT_MS, SimCluster } from "./cluster.ts";
 import type { Scenario } from "./cluster-scenarios.ts";
 import { SCENARIOS } from "./cluster-scenarios.ts";
-import type { FeatureCounts } from "./feature-usage.ts";
+import { chooseSharedRows, type FeatureCounts } from "./feature-usage.ts";
 import type { InjectedBug } from "./injected-bugs.ts";
 import { INJECTED_BUGS } from "./injected-bugs.ts";
 import { queryLines } from "./line-queries.ts";
@@ -79,7 +79,7 @@ export async function runCluster(
   const unlisted = seed % 2 === 0 ? ",unlistedStreams.minStreams=1" : "";
   const lagging = seed % 3 === 0 ? ",snapshots.maxComparedCopies=1" : "";
   const byRuns = seed % 4 === 0 ? ",directRuns.cachedMinStreams=0" : "";
-  configureFastPaths(`spread.minBytes=0${unlisted}${byRuns}${lagging}`);
+  configureFastPaths(`spread.minBytes=0${unlisted}${byRuns}${lagging}${chooseSharedRows(seed)}`);
   const removeBug = injection?.install?.();
   try {
     return await new ClusterRun(cluster, scenario, bug).run();

@@ -9,6 +9,7 @@ import type { RoleContext } from "../context.ts";
 
 const FEATURES = [
   "spilled",
+  "sharedRowFiles",
   "indexedInMemory",
   "reusedResults",
   "waitedForMemory",
@@ -22,10 +23,18 @@ export type FeatureCounts = Record<(typeof FEATURES)[number], number>;
 /** A smaller batch, such as the repetition of one seed, may miss a feature by chance. */
 const MIN_BATCH_SEEDS = 50;
 
+/** Returns the fast paths with which the few streams of a run share their rows, on most seeds. */
+export function chooseSharedRows(seed: number): string {
+  if (seed % 5 < 2) return "";
+  const bytes = [50, 400, 3000][(seed % 5) - 2];
+  return `,sharedRows.minStreams=0,sharedRows.generationBytes=${bytes},sharedRows.maxGenerations=${2 + (seed % 7)}`;
+}
+
 /** The meter of all servers of one run. */
 export class FeatureUsage implements Meter {
   readonly #counts = { spilled: 0, indexedInMemory: 0, storedByReplicas: 0 };
   readonly #sharesBefore = FAST_PATHS.spread.uses;
+  readonly #generationsBefore = FAST_PATHS.sharedRows.uses;
   readonly #reusesBefore = FAST_PATHS.paneReuse.uses;
   readonly #unlistedBefore = FAST_PATHS.unlistedStreams.uses;
   readonly #contexts: RoleContext[] = [];
@@ -52,7 +61,15 @@ export class FeatureUsage implements Meter {
     const waitedForMemory = this.#contexts.reduce((sum, { memory }) => sum + memory.waitCount, 0);
     const spreadShares = FAST_PATHS.spread.uses - this.#sharesBefore;
     const unlistedStreams = FAST_PATHS.unlistedStreams.uses - this.#unlistedBefore;
-    return { ...this.#counts, reusedResults, waitedForMemory, spreadShares, unlistedStreams };
+    const sharedRowFiles = FAST_PATHS.sharedRows.uses - this.#generationsBefore;
+    return {
+      ...this.#counts,
+      sharedRowFiles,
+      reusedResults,
+      waitedForMemory,
+      spreadShares,
+      unlistedStreams,
+    };
   }
 }
 

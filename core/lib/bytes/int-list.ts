@@ -1,7 +1,7 @@
-/** The typed-array list in which the index segment builders collect row numbers and IDs. */
+/** A typed-array list, in which builders collect row numbers and IDs. */
 
-import { growArray, truncateArray } from "../../lib/bytes/copy.ts";
-import { release } from "../../lib/bytes/release.ts";
+import { growArray, truncateArray } from "./copy.ts";
+import { release } from "./release.ts";
 
 /** Shorter lists grow faster, because allocating costs more than the bytes that they may waste. */
 const LONG_LIST = 1 << 14;
