@@ -4,8 +4,8 @@
  *
  * Slow chunks take little memory, whatever the budget, and among many streams they share their rows
  * (row-files.ts). The others will soon be flushed, so they are spilled only when memory is short.
- * Chunks are closed early only without a working disk, or if
- * their descriptors alone fill the memory. As a last resort, pushes wait and are rejected.
+ * Chunks are closed early only without a working disk, or if their descriptors alone fill the memory.
+ * As a last resort, pushes wait and are rejected.
  *
  * Measuring visits every chunk, so between measurements the growth is estimated from the pushes.
  */

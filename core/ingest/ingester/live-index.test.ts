@@ -200,13 +200,16 @@ async function checkFlushed(inputs: SegmentInput[]): Promise<void> {
   assert.deepEqual(reused.built.bytes, reparsed.built.bytes);
 }
 
-test("the index equals the text while pushes, spills, flushes and evictions interrupt it", async () => {
-  for (let seed = 0; seed < 2 * rounds(4); seed++) {
+test("the index equals the text while pushes, spills, flushes and evictions interrupt it", async (t) => {
+  t.after(() => configureFastPaths(""));
+  for (let seed = 0; seed < 4 * rounds(3); seed++) {
     const spillsIndex = seed % 2 === 1;
+    const sharesRows = seed % 4 >= 2;
+    configureFastPaths(sharesRows ? "sharedRows.minStreams=0,sharedRows.generationBytes=100" : "");
     const random = new Random(seed);
     const testbed = new Testbed(
       {
-        chunkBlockSize: 200,
+        chunkBlockSize: sharesRows ? 800 : 200,
         chunkTargetSize: 3000,
         // Every flush then uploads the index and releases its chunks.
         indexUploadBytes: 1,
@@ -227,7 +230,7 @@ test("the index equals the text while pushes, spills, flushes and evictions inte
       // These snapshots must stay valid through everything that follows.
       const spans = await testbed.spans();
       const indexing = testbed.index();
-      const spilling = random.chance(0.05) ? testbed.spill() : undefined;
+      const spilling = random.chance(sharesRows ? 0.5 : 0.05) ? testbed.spill() : undefined;
       // This lets the background work advance to a random point before it is interrupted.
       await settle(random.int(0, 60));
       await pushRandomEntries();

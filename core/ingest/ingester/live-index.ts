@@ -238,6 +238,9 @@ export class LiveIndex {
   /** Runs the cuts and merges that are due, until `signal` aborts. Calls must not overlap. */
   async update(signal?: AbortSignal): Promise<void> {
     this.#signal = signal;
+    this.#storage.hasManyStreams = [...this.#deps.instances].some(
+      ({ streamCount }) => streamCount >= MANY_STREAMS,
+    );
     for (const instance of this.#deps.instances) {
       const tenant = this.#getTenant(instance);
       tenant.isBulkLoading = tenant.rowsSinceUpdate > BULK_ROWS;

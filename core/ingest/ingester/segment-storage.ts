@@ -12,6 +12,8 @@ import type { SpillFiles } from "./spill-files.ts";
 /** The data that stays in memory: a fraction of the holder's maximum, up to a size. */
 const RESIDENT_FRACTION = 1 / 4;
 const MAX_RESIDENT_BYTES = 64 << 20;
+/** An index of many streams that does not fit in any case keeps only this part of that size. */
+const LARGE_INDEX_FRACTION = 1 / 4;
 /** The same for the cache of spilled sections. */
 const CACHE_FRACTION = 1 / 4;
 const MAX_CACHE_BYTES = 128 << 20;
@@ -34,6 +36,7 @@ interface SegmentStorageDeps {
 export class SegmentStorage {
   readonly memory: MemoryReservation;
   spillFiles: SpillFiles | undefined;
+  hasManyStreams = false;
   readonly #clock: Clock;
   readonly #cache: CacheRegion<unknown>;
   /** In the order of their creation. */
@@ -98,10 +101,10 @@ export class SegmentStorage {
   }
 
   async #spillExcess(): Promise<void> {
-    const maxBytes = Math.min(MAX_RESIDENT_BYTES, RESIDENT_FRACTION * this.memory.holder.maxBytes);
-    let excessBytes = this.#mustSpillAll ? 0 : -maxBytes;
+    let residentBytes = 0;
+    for (const { group } of this.#resident) residentBytes += group.dataBytes;
+    let excessBytes = residentBytes - (this.#mustSpillAll ? 0 : this.#findLimit(residentBytes));
     this.#mustSpillAll = false;
-    for (const { group } of this.#resident) excessBytes += group.dataBytes;
     if (excessBytes <= 0) return;
     // Segments of the lowest level are the next to be merged.
     const byLevel = (a: LiveSegment, b: LiveSegment) => b.generation.level - a.generation.level;
@@ -110,6 +113,14 @@ export class SegmentStorage {
       excessBytes -= segment.group.dataBytes;
       if (this.#resident.has(segment)) await this.#spill(segment, this.spillFiles!);
     }
+  }
+
+  #findLimit(residentBytes: number): number {
+    const maxBytes = Math.min(MAX_RESIDENT_BYTES, RESIDENT_FRACTION * this.memory.holder.maxBytes);
+    let totalBytes = residentBytes;
+    for (const { file } of this.#spilled) totalBytes += file!.size;
+    const isLarge = this.hasManyStreams && totalBytes > maxBytes;
+    return isLarge ? maxBytes * LARGE_INDEX_FRACTION : maxBytes;
   }
 
   async #spill(segment: LiveSegment, files: SpillFiles): Promise<void> {
