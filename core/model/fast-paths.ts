@@ -60,8 +60,11 @@ export const FAST_PATHS = {
    * much as scanning.
    */
   paneReuse: new FastPath({ manyStreams: 4096, tinyStreamBytes: 2048 }),
-  /** A repeated log query with a filter keeps its lines, and scans each stream from its first change. */
-  rowReuse: new FastPath({}),
+  /**
+   * A repeated log query with a filter keeps its lines, and scans each stream from its first change.
+   * More chunks are mostly tiny, and cost as much to record as to scan.
+   */
+  rowReuse: new FastPath({ maxChunks: 16_384 }),
   /** Replicas' copies are dropped by their digests, unread. */
   replicaDigests: new FastPath({}),
   /**

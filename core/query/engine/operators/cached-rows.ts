@@ -62,11 +62,13 @@ export async function* readWithCache<T extends TimedRow>(
   // A request for older lines must not replace the entry that the next refresh continues.
   if (cached !== undefined && cached.through > through) return yield* read(request, limit);
   const starts = new ChangedStreams(request, cached);
-  const { from, chunks } = starts;
+  const { from } = starts;
   const memory = context.memory.child();
   let rows: T[] | undefined = [];
   let found = 0;
   const save = (completeFrom: bigint) => {
+    const { chunks } = starts;
+    if (chunks === undefined) return region.delete(key);
     // A warning means that some lines could not be read, which may succeed next time.
     if (rows === undefined || withoutNotes(context.stats.warnings).length > 0) return;
     const kept = detachStreams(rows.filter(({ time }) => time >= completeFrom));
@@ -127,7 +129,8 @@ function detachStreams<T extends TimedRow>(rows: readonly T[]): T[] {
 class ChangedStreams implements StreamStarts {
   /** The entry has no rows before this time, so they are left to a second scan. */
   readonly from: bigint;
-  readonly chunks = new ScannedChunks();
+  /** Undefined if the scan has too many chunks to record. It then reads all rows. */
+  chunks: ScannedChunks | undefined;
   readonly #through: bigint;
   readonly #cached: CachedRows;
   #changes = new Map<bigint, bigint>();
@@ -141,13 +144,16 @@ class ChangedStreams implements StreamStarts {
     this.#through = through;
   }
 
-  begin(spans: readonly SourceSpan[]): void {
+  begin(spans: readonly SourceSpan[]): boolean {
+    if (spans.length > FAST_PATHS.rowReuse.thresholds.maxChunks) return false;
+    this.chunks = new ScannedChunks();
     const range = { low: this.from, high: this.#through - 1n };
     this.#changes = this.chunks.record(spans, range, this.#cached.chunks);
-    if (this.#cached.through > this.from) FAST_PATHS.rowReuse.uses++;
+    return this.#cached.through > this.from && FAST_PATHS.rowReuse.take();
   }
 
   get({ fingerprint }: StreamId): bigint {
+    if (this.chunks === undefined) return this.from;
     const { through } = this.#cached;
     return maxBigInt(this.from, minBigInt(this.#changes.get(fingerprint) ?? through, through));
   }

@@ -80,8 +80,8 @@ export interface ScanRequest {
 }
 
 export interface StreamStarts {
-  /** The scanner calls it with all listed spans, before it reads any. */
-  begin(spans: readonly SourceSpan[]): void;
+  /** The scanner calls it with all listed spans, before it reads any. False if all are needed whole. */
+  begin(spans: readonly SourceSpan[]): boolean;
   /** The stream's rows before this time are not needed, though the scan may yield some. */
   get(stream: StreamId): bigint;
 }

@@ -428,6 +428,7 @@ test("sliding log queries stay exact across ties, late lines, flushes, deletes a
         "timeWindows.minChunks=0,timeWindows.bytesPerLine=0.01",
         "directRuns.cachedMinStreams=0,directRuns.cachedMaxRows=12",
         "dayWindows.windowMs=15000",
+        "rowReuse.maxChunks=6",
       ]),
     );
     for (let now = 100; now < 220; now += STEP_SECONDS) {

@@ -140,7 +140,7 @@ export class SourceScanner implements Scanner {
         encodedPipeline: () => encodeMessage(log),
       };
       const listed = await findSpans({ ...order, ...hints });
-      const spans = starts === undefined ? listed : skipEarlierRows(listed, starts, request);
+      const spans = starts?.begin(listed) ? skipEarlierRows(listed, starts, request) : listed;
       const windows = planTimeWindows(spans, request);
       const read = (inputs: SourceSpan[], window: ScanRequest) => {
         const { from, through } = window;
@@ -281,7 +281,6 @@ function skipEarlierRows(
   starts: StreamStarts,
   { from, through }: ScanWindow,
 ): SourceSpan[] {
-  starts.begin(spans);
   const needed: SourceSpan[] = [];
   for (const input of spans) {
     const { stream, span, age, chunk } = input;
