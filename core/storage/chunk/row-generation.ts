@@ -160,7 +160,7 @@ export class RowGeneration {
       this.#writeRun(run, out);
       moved.values[run + IN_FILE.file] = files.length;
       moved.values[run + IN_FILE.offset] = offset;
-      moved.values[run + IN_FILE.checksum] = crc32c(out.view().subarray(offset));
+      moved.values[run + IN_FILE.checksum] = crc32c(out.view(offset));
       if (out.size >= FILE_BYTES || index === sorted.length - 1) {
         files.push(await write(out.view()));
         out.reset();

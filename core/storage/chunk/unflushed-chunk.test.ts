@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { blockToRows, rowsToBlock, type TestRow } from "../../../fixtures/chunk/rows.ts";
-import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { sumRows } from "../../model/block.ts";
 import { nsToMsCeil } from "../../model/time.ts";
-import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
+import { ENCODINGS } from "../../ports/codecs.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import { settle } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
+import { slowCodecs as codecs } from "../../sim/slow-codecs.ts";
 import { createSpillFile } from "../../sim/spill-file.ts";
 import { openSpan, toInMemoryBlock } from "../store/open-span.ts";
 import { ChunkBuilder, type ChunkOptions } from "./builder.ts";
@@ -16,11 +16,6 @@ import { mergeBlocks } from "./merge.ts";
 import { UnflushedChunk } from "./unflushed-chunk.ts";
 
 const START = 1_700_000_000_000_000_000n;
-/** Compression takes a while, so that rows arrive and are read during a freeze. */
-const codecs: Codecs = {
-  ...portableCodecs,
-  compress: async (...args) => await settle(5).then(() => portableCodecs.compress(...args)),
-};
 const OPTIONS: ChunkOptions = {
   format: 4,
   encoding: ENCODINGS.snappy,

@@ -13,12 +13,12 @@ import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
 import type { StreamId } from "../../../model/block.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { getOrInsert } from "../../../model/maps.ts";
-import { NS_PER_SECOND } from "../../../model/time.ts";
 import { withoutNotes } from "../../../model/warnings.ts";
 import { readsClock } from "../plan/label-usage.ts";
 import { treeKey } from "../plan/scans.ts";
 import type { QueryContext, ScanRequest, StreamStarts } from "../runtime/context.ts";
 import { searchesForId } from "../scan/id-filter.ts";
+import { ENTRY_OVERHEAD_BYTES, ENTRY_PERIOD_NS } from "../scan/partial-results.ts";
 import type { SourceSpan } from "../scan/scan-order.ts";
 import { type CachedRows, ScannedChunks, type TimedRow } from "../scan/scanned-chunks.ts";
 
@@ -37,11 +37,8 @@ interface RowQuery<T> {
 }
 
 const MAX_ENTRY_BYTES = 8 << 20;
-const ENTRY_OVERHEAD_BYTES = 1024;
 /** A row may keep its stream alive after the ingester has dropped it. */
 const STREAM_BYTES = 1500;
-/** Scans that end in different hours get separate entries, so that time splits keep theirs. */
-const ENTRY_PERIOD_NS = 3600n * NS_PER_SECOND;
 /**
  * Rows before the cached time are never added to an entry. If it has less than this part of the
  * limit, as after the range was extended, it is dropped and the next run caches the whole result.

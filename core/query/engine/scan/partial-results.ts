@@ -57,9 +57,9 @@ const COLUMNS_REGION_BYTES = 128 << 20;
 const ROWS_REGION_BYTES = 32 << 20;
 /** Larger states are not cached, because copying them would block the event loop. */
 const MAX_STATE_BYTES = 8 << 20;
-const ENTRY_OVERHEAD_BYTES = 1024;
+export const ENTRY_OVERHEAD_BYTES = 1024;
 /** Scans that end in different hours get separate entries, so that time splits keep theirs. */
-const ENTRY_PERIOD_NS = 3600n * NS_PER_SECOND;
+export const ENTRY_PERIOD_NS = 3600n * NS_PER_SECOND;
 /** Bounds the error of subtracting two timestamps that were converted to doubles. */
 const ROUNDING_NS = 4096;
 const STREAMS_PER_STEP = 1024;
