@@ -43,7 +43,7 @@ export function watchMemory(budget: MemoryBudget, signal: AbortSignal): void {
     grownBytes += bytes;
     if (grownBytes < CHECK_FRACTION * limitBytes) return;
     grownBytes = 0;
-    checkLimit();
+    checkLimit(bytes);
   };
   addSharedPoll(signal, () => {
     threads.resize(THREAD_BYTES * ThreadPool.runningThreads);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
-import { findNextCollection } from "./gc.ts";
+import { findNextCollection, watchLimit } from "./gc.ts";
 
 test("watchGarbage() bounds the memory growth of a process that allocates heavily", () => {
   // A separate process excludes other tests' garbage. It retains 20 MB, and grows by 100 MB without
@@ -26,6 +26,18 @@ test("watchLimit() returns fragmented memory although the event loop is never id
   const program = join(import.meta.dirname, "testing/busy-fragmented.ts");
   const { stdout } = spawnSync(process.execPath, [program], { encoding: "utf8", timeout: 30_000 });
   assert.equal(stdout, "kept 1024 buffers\n");
+});
+
+test("watchLimit() collects before an announced allocation that would come near the limit", () => {
+  const limit = Math.ceil(process.memoryUsage.rss() / 0.6);
+  const stop = new AbortController();
+  let collections = 0;
+  const check = watchLimit(stop.signal, limit, () => collections++);
+  stop.abort();
+  check(0);
+  assert.equal(collections, 0);
+  check(limit / 2);
+  assert.equal(collections, 1);
 });
 
 test("a large process collects later than a small one, and more often as it nears its limit", () => {

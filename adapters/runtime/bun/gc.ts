@@ -97,47 +97,71 @@ const MIN_FREE_BYTES = 96 << 20;
  * never lets it sleep, so each collection near the limit is followed by a pause of this length.
  */
 const ALLOCATOR_PAUSE_MS = 5;
+/** Indexing random text leaves garbage at nearly this rate. */
+const MAX_BYTES_PER_MS = 2 << 20;
+/** With less free memory than this, one more step of such work could pass the limit. */
+const CRITICAL_FREE_BYTES = 56 << 20;
+const MAX_CRITICAL_RATIO = 1 / 4;
+const MIN_POLL_MS = 5;
+/** A thread that has used less CPU time since the last poll is idle, and is not woken early. */
+const BUSY_CPU_MS = 2;
 
 /**
- * Runs blocking collections when memory use nears `limit`, spending at most half of the time on
- * them. The engine does not know the limit, so garbage alone could otherwise get the process
- * killed. Returns a function that checks at once, for code that allocates faster than the polling.
+ * Runs blocking collections when memory use nears `limit`. The engine does not know the limit, so
+ * garbage alone could otherwise get the process killed. Unless memory is critically short, they take
+ * at most half of the time. Returns a function that checks at once, for code that allocates faster
+ * than the polling. Its argument is the memory that the caller is about to allocate.
  */
 export function watchLimit(
   signal: AbortSignal,
   limit: number,
   onCollected = () => {},
   measureAnonymous = () => process.memoryUsage.rss(),
-): () => void {
+): (expectedBytes: number) => void {
   if (!CAN_COLLECT) return () => {};
   let baseline = 0;
   /** The resident pages of files, which the kernel drops before it kills a process. */
-  let mappedBytes = 0;
-  /** Collects if necessary, and returns the time until the next poll, unless the shared one will do. */
-  const check = () => {
-    const rss = process.memoryUsage.rss();
-    baseline = Math.min(baseline, rss);
-    if (rss < limit / 2) return undefined;
-    if (rss < findNextCollection({ limit, baseline, mappedBytes })) return POLL_MS;
+  let mappedBytes = Math.max(0, process.memoryUsage.rss() - measureAnonymous());
+  let restsUntilMs = 0;
+  const criticalFreeBytes = Math.min(CRITICAL_FREE_BYTES, MAX_CRITICAL_RATIO * limit);
+  const bytesUntilCritical = (rss: number) => limit + mappedBytes - criticalFreeBytes - rss;
+  const collect = () => {
     releasePooledBuffers();
     const tookMs = collectBlocking();
     Bun.sleepSync(ALLOCATOR_PAUSE_MS);
+    restsUntilMs = performance.now() + Math.max(POLL_MS, tookMs);
     baseline = process.memoryUsage.rss();
     mappedBytes = baseline - measureAnonymous();
     onCollected();
-    return Math.max(POLL_MS, tookMs);
+  };
+  /** Collects if necessary, and returns the resident size. */
+  const check = (expectedBytes: number, mayRest: boolean) => {
+    const rss = process.memoryUsage.rss();
+    baseline = Math.min(baseline, rss);
+    if (rss < limit / 2) return rss;
+    if (rss + expectedBytes < findNextCollection({ limit, baseline, mappedBytes })) return rss;
+    if (mayRest && bytesUntilCritical(rss) > 0 && performance.now() < restsUntilMs) return rss;
+    collect();
+    return baseline;
   };
   let hasTimer = false;
+  let polledCpuMs = 0;
   const poll = () => {
-    const delayMs = signal.aborted ? undefined : check();
-    hasTimer = delayMs !== undefined;
-    if (hasTimer) setTimeout(poll, delayMs).unref();
+    const rss = signal.aborted ? 0 : check(0, true);
+    // Below half of the limit, the shared poll will do.
+    hasTimer = !signal.aborted && rss >= limit / 2;
+    if (!hasTimer) return;
+    const cpuMs = readThreadCpuMs();
+    const isIdle = cpuMs - polledCpuMs < BUSY_CPU_MS;
+    polledCpuMs = cpuMs;
+    const safeMs = isIdle ? POLL_MS : bytesUntilCritical(rss) / MAX_BYTES_PER_MS;
+    setTimeout(poll, Math.max(MIN_POLL_MS, Math.min(POLL_MS, safeMs))).unref();
   };
   poll();
   addSharedPoll(signal, () => {
     if (!hasTimer) poll();
   });
-  return check;
+  return (expectedBytes) => void check(expectedBytes, false);
 }
 
 /** Returns the resident size at which to collect. `baseline` is the least since the last collection. */
@@ -169,8 +193,12 @@ function collectConcurrently(): number {
  * busy machine.
  */
 function collectBlocking(): number {
-  const before = process.threadCpuUsage();
+  const beforeMs = readThreadCpuMs();
   collectGarbage(true);
-  const { user, system } = process.threadCpuUsage(before);
+  return readThreadCpuMs() - beforeMs;
+}
+
+function readThreadCpuMs(): number {
+  const { user, system } = process.threadCpuUsage();
   return (user + system) / 1000;
 }
