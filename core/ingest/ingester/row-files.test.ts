@@ -7,6 +7,7 @@ import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
+import { sumRows } from "../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
@@ -20,15 +21,15 @@ import { DEFAULT_INGESTER } from "./settings.ts";
 
 const STREAMS = 1100;
 const LINE_BYTES = 500;
-/** A generation then has about four lines of each stream. */
+/** A generation then has about six lines of each stream. */
 const BUDGET_BYTES = 48 << 20;
 
 class SpillDisk extends SimDisk {
-  failsWrites = false;
+  writesUntilFailure = Infinity;
   failsReads = false;
 
   override async append(path: string) {
-    if (this.failsWrites && path.startsWith("spill/")) throw new Error("ENOSPC");
+    if (path.startsWith("spill/") && this.writesUntilFailure-- <= 0) throw new Error("ENOSPC");
     return await super.append(path);
   }
 
@@ -139,11 +140,23 @@ test("quiet streams keep their lines in shared files, and get parts for a checkp
   await testbed.assertHasAllLines();
 });
 
-test("the shared files are removed after a flush", async () => {
+test("old shared rows become parts without waiting for a checkpoint", async () => {
+  const testbed = await new Testbed().start();
+  await testbed.push(210);
+  assert.ok(!(await testbed.disk.list("")).some((name) => name.startsWith("checkpoint")));
+  assert.ok(testbed.chunks.every(({ builder }) => builder.firstGeneration > 0));
+  await testbed.assertHasAllLines();
+});
+
+test("the shared files are removed after a flush, but not under a running query", async () => {
   const testbed = await new Testbed().start();
   await testbed.push(10);
   assert.ok((await testbed.readSpillFiles()).includes("<1099> 1 "));
+  const handles = testbed.chunks[0]!.builder.handles();
   await testbed.lifecycle.flusher.flush();
+  await testbed.wait(110_000);
+  assert.equal(testbed.chunks.length, 0);
+  assert.equal(sumRows(await Promise.all(handles.map(({ read }) => read()))), 10);
   await testbed.wait(10 * 60_000);
   assert.deepEqual(await testbed.disk.list("spill"), []);
   assert.equal(testbed.ingester.memory.holder.usedBytes, 0);
@@ -163,13 +176,27 @@ test("a purge removes a stored stream's lines from the files that it shares", as
 test("lines stay in memory while the files cannot be written", async () => {
   const testbed = await new Testbed().start();
   await testbed.push(10);
-  testbed.disk.failsWrites = true;
+  // A generation has two files, so one of them is written in vain.
+  testbed.disk.writesUntilFailure = 1;
   await testbed.push(10);
   await testbed.assertHasAllLines();
-  testbed.disk.failsWrites = false;
+  testbed.disk.writesUntilFailure = Infinity;
   await testbed.wait(60_000);
   await testbed.push(5);
   assert.ok(testbed.chunks.every(({ builder }) => builder.memoryBytes === 0));
+  await testbed.assertHasAllLines();
+  await testbed.lifecycle.flusher.flush();
+  await testbed.wait(10 * 60_000);
+  assert.deepEqual(await testbed.disk.list("spill"), []);
+});
+
+test("a failed read is repeated for the next query", async () => {
+  const testbed = await new Testbed().start();
+  await testbed.push(10);
+  testbed.disk.failsReads = true;
+  const reads = testbed.chunks[0]!.builder.handles().map(({ read }) => read());
+  await assert.rejects(Promise.all(reads), /cannot be read/);
+  testbed.disk.failsReads = false;
   await testbed.assertHasAllLines();
 });
 

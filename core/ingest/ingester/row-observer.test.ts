@@ -22,3 +22,20 @@ test("observeAcceptedRows() passes each accepted row once, in slices", async () 
   assert.deepEqual(observed.flat(), [...all, ...odd]);
   assert.ok(observed.every(({ length }) => length < odd.length));
 });
+
+test("observeAcceptedRows() builds no columns for an unwanted stream", async () => {
+  const built: number[] = [];
+  const groups = [0, 1].map((index) => ({
+    get rows() {
+      built.push(index);
+      return blockOf([{ time: 1n, line: "x", metadata: [] }]);
+    },
+  }));
+  const logged = [0n, 1n].map((fingerprint) => ({ labels: [], fingerprint }));
+  await observeAcceptedRows(
+    () => {},
+    { tenant: SINGLE_TENANT, logged, groups, isWanted: (stream) => stream === logged[1] },
+    new SimClock(),
+  );
+  assert.deepEqual(built, [1]);
+});

@@ -210,6 +210,21 @@ test("a busy chunk compresses its rows itself, and ends where a quiet replica's 
   assert.ok(agreements >= 7, `${agreements} agreements`);
 });
 
+test("runs at equal offsets of a generation's files are not confused", async () => {
+  const buffer = new RowBuffer();
+  const createLine = (order: number): TestRow => [START, `${order}`.padEnd(30_000, "."), []];
+  const chunks = Array.from({ length: 200 }, () => new UnflushedChunk(OPTIONS));
+  for (const [order, chunk] of chunks.entries()) append(chunk, createLine(order), buffer, order);
+  let files = 0;
+  await moveToFiles(buffer, () => files++);
+  assert.ok(files > 1);
+  for (const [order, chunk] of chunks.entries()) {
+    await readRows(chunks[0]!.handles());
+    const expected = blockToRows(rowsToBlock([createLine(order)]));
+    assert.deepEqual(await readRows(chunk.handles()), expected);
+  }
+});
+
 test("damage to a shared file is reported for the chunk whose rows it hits", async () => {
   const buffer = new RowBuffer();
   const chunks = [0, 1].map(() => new UnflushedChunk(OPTIONS));
