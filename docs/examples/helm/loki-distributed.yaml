@@ -4,7 +4,7 @@ loki:
   image:
     registry: registry.example
     repository: lokits
-    tag: 0.6.0
+    tag: 0.7.0
 
 # lokits does not need it. Retention is the compactor's.
 tableManager: {enabled: false}

@@ -3,7 +3,7 @@ loki:
   image:
     registry: registry.example
     repository: lokits
-    tag: 0.6.0
+    tag: 0.7.0
     # A digest of Loki's image would win over the tag.
     digest: null
   ui:
