@@ -6,6 +6,7 @@ import "./cases/accessibility.ts";
 import "./cases/investigation.ts";
 import "./cases/triage.ts";
 import "./cases/queries.ts";
+import "./cases/saved-searches.ts";
 import "./cases/logql.ts";
 import "./cases/alerts.ts";
 import "./cases/line-list.ts";

@@ -1,10 +1,12 @@
 /** Lists saved searches: the user's own, and shared ones from the configuration. */
 
+import { useSignal } from "@preact/signals";
 import { draftQuery, editSearch, setQuery } from "../state/actions.ts";
 import { openDialog } from "../state/dialog.ts";
 import {
   extractFilters,
   hasFilters,
+  removeSavedSearch,
   savedSearches,
   saveSearch,
   toggleFilters,
@@ -20,14 +22,14 @@ import { Dialog } from "./dialog.tsx";
 
 export function SavedDialog() {
   const sharedQueries = session.value?.queries ?? [];
+  const takenName = useSignal<string | undefined>(undefined);
+  const save = (name: string, options?: { replace: boolean }) => {
+    const current = { ...view.value, query: draftQuery.value, line: "" };
+    takenName.value = saveSearch(name, current, options) ? undefined : name;
+  };
   return (
     <Dialog title="Saved searches">
-      <Form
-        className="row"
-        onSubmit={(field) =>
-          saveSearch(field("name").trim(), { ...view.value, query: draftQuery.value, line: "" })
-        }
-      >
+      <Form className="row" onSubmit={(field) => save(field("name").trim())}>
         <input
           class="grow"
           name="name"
@@ -36,12 +38,19 @@ export function SavedDialog() {
           required
           autofocus
           autocomplete="off"
+          onInput={() => (takenName.value = undefined)}
         />
         <button type="submit" class="main">
           Save
         </button>
       </Form>
-      <small>The query, time range and columns are saved in this browser.</small>
+      {takenName.value !== undefined && (
+        <div class="row" role="alert">
+          <p class="grow">A search named {abbreviate(takenName.value, 40)} already exists.</p>
+          <Button onClick={() => save(takenName.value!, { replace: true })}>Replace it</Button>
+        </div>
+      )}
+      <small>The query, time range and columns are saved for you in this browser.</small>
       {savedSearches.value.map(({ name, view }) => (
         <SavedSearchRow key={name} name={name} query={view.query} savedView={view} />
       ))}
@@ -85,11 +94,7 @@ function SavedSearchRow({
             </Checkbox>
           )}
           {savedView && (
-            <Button
-              icon="trash2"
-              name={`Remove ${name}`}
-              onClick={() => saveSearch(name, undefined)}
-            />
+            <Button icon="trash2" name={`Remove ${name}`} onClick={() => removeSavedSearch(name)} />
           )}
         </div>
       </div>

@@ -1,17 +1,20 @@
-/** The queries last run in this browser, the newest first. */
+/** The queries that the user last ran in this browser, the newest first. */
 import { computed } from "@preact/signals";
-import { persistedString } from "./local-storage.ts";
+import { userEntries } from "./local-storage.ts";
 
 const MAX_QUERIES = 50;
-const stored = persistedString("history", "");
+const stored = userEntries("history");
 
-export const queryHistory = computed(() => new URLSearchParams(stored.value).getAll("q"));
+export const queryHistory = computed(() => stored.entries.value.getAll("q"));
 
 export function addToHistory(query: string): void {
-  const queries = [...new Set([query, ...queryHistory.value])].slice(0, MAX_QUERIES);
-  stored.value = String(new URLSearchParams(queries.map((item) => ["q", item])));
+  stored.update((entries) => {
+    const queries = [...new Set([query, ...entries.getAll("q")])].slice(0, MAX_QUERIES);
+    entries.delete("q");
+    for (const item of queries) entries.append("q", item);
+  });
 }
 
 export function clearHistory(): void {
-  stored.value = "";
+  stored.update((entries) => entries.delete("q"));
 }

@@ -1,30 +1,47 @@
-/** Signals that persist in localStorage. */
-import { effect, type Signal, signal } from "@preact/signals";
+/** Signals that persist in localStorage, and follow what other tabs store there. */
+import { computed, effect, type ReadonlySignal, type Signal, signal } from "@preact/signals";
+import { session } from "./session.ts";
 
-/**
- * Returns a persisted string. If storage is unavailable, the value lasts until the page is closed.
- */
-export function persistedString(name: string, initial: string): Signal<string> {
-  const key = `lokits.${name}`;
-  const stored = signal(read(key) ?? initial);
-  effect(() => {
-    const { value } = stored;
-    try {
-      if (value === initial) localStorage.removeItem(key);
-      else localStorage.setItem(key, value);
-    } catch {
-      // Storage can fail in a private window or on a full disk.
-    }
-  });
-  return stored;
+/** Counts the writes of all tabs, so that signals derived from the storage are computed again. */
+const revision = signal(0);
+addEventListener("storage", () => revision.value++);
+
+/** Values that could not be stored, as in a private window. They last until the page is closed. */
+const unstored = new Map<string, string>();
+
+export interface UserEntries {
+  readonly entries: ReadonlySignal<URLSearchParams>;
+  /** `change` gets the entries as they are stored now, because another tab may have changed them. */
+  update(change: (entries: URLSearchParams) => void): void;
 }
 
-function read(key: string): string | undefined {
-  try {
-    return localStorage.getItem(key) ?? undefined;
-  } catch {
-    return undefined;
-  }
+/**
+ * Returns a list that belongs to the user who is signed in. It is form-encoded because, unlike JSON,
+ * parsing that never throws.
+ */
+export function userEntries(name: string): UserEntries {
+  const key = computed(() => {
+    if (session.value === undefined) return undefined;
+    const { kind, name: user } = session.value;
+    // One origin may have several servers under path prefixes, each with its own users.
+    return kind === undefined ? name : `${name} ${JSON.stringify([location.pathname, kind, user])}`;
+  });
+  const load = () => new URLSearchParams(key.value === undefined ? "" : read(key.value));
+  return {
+    entries: computed(load),
+    update(change) {
+      const entries = load();
+      change(entries);
+      if (key.value !== undefined) write(key.value, String(entries));
+    },
+  };
+}
+
+/** Returns a preference of this browser. Open tabs keep their own value. */
+export function persistedString(name: string, initial: string): Signal<string> {
+  const stored = signal(read(name) || initial);
+  effect(() => write(name, stored.value === initial ? "" : stored.value));
+  return stored;
 }
 
 export function persistedBoolean(name: string, initial: boolean): Signal<boolean> {
@@ -34,4 +51,24 @@ export function persistedBoolean(name: string, initial: boolean): Signal<boolean
     stored.value = String(isOn.value);
   });
   return isOn;
+}
+
+function read(name: string): string {
+  void revision.value;
+  try {
+    return unstored.get(name) ?? localStorage.getItem(`lokits.${name}`) ?? "";
+  } catch {
+    return "";
+  }
+}
+
+function write(name: string, value: string): void {
+  try {
+    if (value === "") localStorage.removeItem(`lokits.${name}`);
+    else localStorage.setItem(`lokits.${name}`, value);
+    unstored.delete(name);
+  } catch {
+    unstored.set(name, value);
+  }
+  revision.value = revision.peek() + 1;
 }

@@ -5,31 +5,32 @@
 
 import { computed } from "@preact/signals";
 import { type SearchInput, splitInput } from "../../../core/logql/search/input.ts";
-import { persistedString } from "./local-storage.ts";
+import { userEntries } from "./local-storage.ts";
 import { extractSelector, withStage } from "./query-edit.ts";
 import { addTerms, removeTerms } from "./search-terms.ts";
 import { formatFragment, parseFragment, type View } from "./url-fragment.ts";
 
-/**
- * Maps search names to URL fragments. It is form-encoded because, unlike JSON, parsing that never
- * throws.
- */
-const stored = persistedString("saved", "");
+/** Maps search names to URL fragments. */
+const stored = userEntries("saved");
 
 export const savedSearches = computed(() =>
-  Array.from(new URLSearchParams(stored.value), ([name, hash]) => ({
-    name,
-    view: parseFragment(hash),
-  })),
+  Array.from(stored.entries.value, ([name, hash]) => ({ name, view: parseFragment(hash) })),
 );
 
-/** Saves a view under a name, or deletes the saved search if `view` is undefined. */
-export function saveSearch(name: string, view: View | undefined): void {
-  const all = new URLSearchParams(stored.value);
-  if (view === undefined) all.delete(name);
-  else all.set(name, formatFragment(view));
-  all.sort();
-  stored.value = String(all);
+/** Returns false, and saves nothing, if another search has the name and `replace` is not set. */
+export function saveSearch(name: string, view: View, { replace = false } = {}): boolean {
+  const fragment = formatFragment(view);
+  let isSaved = false;
+  stored.update((entries) => {
+    isSaved = replace || (entries.get(name) ?? fragment) === fragment;
+    if (isSaved) entries.set(name, fragment);
+    entries.sort();
+  });
+  return isSaved;
+}
+
+export function removeSavedSearch(name: string): void {
+  stored.update((entries) => entries.delete(name));
 }
 
 /** The parts of a saved search that can be added to any other search. */
