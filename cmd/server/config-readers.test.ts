@@ -371,6 +371,8 @@ const WIRING_FILES = [
     .filter((name) => name.endsWith(".ts") && !name.endsWith(".test.ts"))
     .map((name) => `${folder}/${name}`),
 );
+// Every key of this table becomes a field of `Limits`.
+WIRING_FILES.push("core/model/limit-table.ts");
 
 /**
  * Whether the source file contains a quoted suffix of the key path, such as "wal.dir" or "dir" for

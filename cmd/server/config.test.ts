@@ -44,11 +44,7 @@ test("a minimal configuration gives the library defaults, except for zstd chunk 
     `-config.file=${await writeConfig(SCHEMA + FILESYSTEM_STORAGE)}`,
     "-ingester.wal-replay-memory-ceiling=4GB",
   ]);
-  // Level field names have defaults even while level discovery is off.
-  const { logLevelFields, ...loadedLimits } = limits.forTenant(TENANT);
-  const { logLevelFields: defaultLevelFields, ...defaults } = DEFAULT_LIMITS;
-  assert.deepEqual(loadedLimits, defaults);
-  assert.ok(logLevelFields.length > 0 && defaultLevelFields.length === 0);
+  assert.deepEqual(limits.forTenant(TENANT), DEFAULT_LIMITS);
   assert.deepEqual(ingester, { ...DEFAULT_INGESTER, chunkEncoding: "zstd" });
 });
 

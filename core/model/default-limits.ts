@@ -1,7 +1,5 @@
-/**
- * The default per-tenant limits. limits.ts describes the fields; for most of them, 0 means
- * unlimited.
- */
+/** The per-tenant limits of a file in Loki's form that sets none. */
+import { LIMIT_TABLE, readLimitTable, SHARD_STREAMS_TABLE } from "./limit-table.ts";
 import type { Limits } from "./limits.ts";
 
 /** The OTLP resource attributes that become stream labels by default. */
@@ -26,83 +24,20 @@ export const OTLP_INDEX_LABELS: readonly string[] = [
   "k8s.job.name",
 ];
 
-const KB = 1024;
-const MB = 1024 * KB;
-const SECOND = 1000;
-const HOUR = 3600 * SECOND;
-
 export const DEFAULT_LIMITS: Limits = {
-  ingestionRateBytes: 4 * MB,
-  ingestionBurstBytes: 6 * MB,
-  ingestionRateStrategy: "global",
-  maxLabelNameLength: 1024,
-  maxLabelValueLength: 2048,
-  maxLabelNamesPerSeries: 30,
-  rejectOldSamples: true,
-  rejectOldSamplesMaxAgeMs: 168 * HOUR,
-  creationGracePeriodMs: 600 * SECOND,
-  maxLineSize: 0,
-  maxLineSizeTruncate: false,
-  maxLineSizeTruncateIdentifier: "",
-  incrementDuplicateTimestamp: false,
-  allowStructuredMetadata: false,
-  maxStructuredMetadataSize: 64 * KB,
-  maxStructuredMetadataEntriesCount: 128,
-  discoverServiceName: [],
-  discoverLogLevels: false,
-  discoverLogFormats: false,
-  logLevelFields: [],
+  ...readLimitTable(LIMIT_TABLE, ({ defaultValue }) => defaultValue),
+  // As in Loki 2.9, the default of `querier.engine.timeout` replaces that of `query_timeout`.
+  queryTimeoutMs: 300_000,
+  shardStreams: readLimitTable(SHARD_STREAMS_TABLE, ({ defaultValue }) => defaultValue),
   discoverFields: [],
-  maxStreamsPerUser: 0,
-  maxGlobalStreamsPerUser: 5000,
-  unorderedWrites: true,
-  perStreamRateLimit: 3 * MB,
-  perStreamRateLimitBurst: 15 * MB,
   otlp: {
     resource: [{ action: "index_label", attributes: OTLP_INDEX_LABELS, regex: "" }],
     scope: [],
     log: [],
     severityTextAsLabel: false,
   },
-  logLevelFromJsonMaxDepth: 2,
-  enforcedLabels: [],
   policies: { mapping: [], enforcedLabels: new Map(), blockedUntilMs: new Map() },
   blockIngestionUntilMs: 0,
-  blockIngestionStatusCode: 260,
-  simulatedPushLatencyMs: 0,
-  shardStreams: { enabled: false, loggingEnabled: false, desiredRate: 3 * MB },
-  maxQuerySeries: 500,
-  maxQueryLookbackMs: 0,
-  maxQueryLengthMs: 721 * HOUR,
-  maxQueryRangeMs: 0,
-  maxQueryParallelism: 32,
-  maxQueriersPerTenant: 0,
-  indexGatewayShardSize: 0,
-  tsdbMaxQueryParallelism: 512,
-  shardBytes: 600 * MB,
-  minShardingLookbackMs: 0,
-  maxStreamsMatchersPerQuery: 1000,
-  maxConcurrentTailRequests: 10,
-  maxEntriesLimitPerQuery: 5000,
-  maxChunksPerQuery: 2_000_000,
-  queryReadyIndexDays: 0,
-  queryTimeoutMs: 300 * SECOND,
-  splitQueriesByIntervalMs: 1800 * SECOND,
-  maxCacheFreshnessMs: 60 * SECOND,
-  maxStatsCacheFreshnessMs: 0,
-  maxMetadataCacheFreshnessMs: 86_400 * SECOND,
-  splitMetadataQueriesByIntervalMs: 86_400 * SECOND,
-  maxQueryBytesRead: 0,
-  maxQuerierBytesRead: 0,
-  volumeEnabled: false,
-  volumeMaxSeries: 1000,
-  requiredLabels: [],
-  minimumLabelsNumber: 0,
   blockedQueries: [],
-  enableMultiVariantQueries: false,
-  shardAggregations: [],
-  maxQueryMemoryBytes: 512 * MB,
-  retentionPeriodMs: 0,
   retentionStream: [],
-  deletionMode: "filter-and-delete",
 };

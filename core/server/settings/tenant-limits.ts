@@ -11,6 +11,12 @@ import type { Item } from "../../config/value.ts";
 import { sha256 } from "../../lib/bytes/digest.ts";
 import { toHex } from "../../lib/bytes/text.ts";
 import { BadRequest } from "../../model/errors.ts";
+import {
+  LIMIT_TABLE,
+  type LimitDefinition,
+  readLimitTable,
+  SHARD_STREAMS_TABLE,
+} from "../../model/limit-table.ts";
 import type { BlockedQuery, Limits, LimitsProvider, RetentionRule } from "../../model/limits.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { readOtlpConfig } from "./otlp-config.ts";
@@ -111,92 +117,30 @@ export class TenantLimits implements LimitsProvider {
 
 /** Converts the `limits_config` block to `Limits`. */
 export function limitsFrom(config: Config): Limits {
-  const keyPath = (key: string) => `limits_config.${key}`;
-  const number = (key: string) => config.number(keyPath(key));
-  const ms = (key: string) => config.ms(keyPath(key));
-  const bool = (key: string) => config.bool(keyPath(key));
-  const timeSharded = bool("shard_streams.time_sharding_enabled");
+  const read = ({ key, type }: LimitDefinition) => {
+    const path = `limits_config.${key}`;
+    if (type === "span") return config.ms(path);
+    if (type === "mebibytes") return config.number(path) * MB;
+    return config.value(path) as LimitDefinition["defaultValue"];
+  };
+  const timeSharded = config.bool("limits_config.shard_streams.time_sharding_enabled");
   // This is read even without time sharding, which the test that every key is read relies on.
-  const timeShardsAfterMs = ms("shard_streams.time_sharding_ignore_recent");
+  const timeShardsAfterMs = config.ms("limits_config.shard_streams.time_sharding_ignore_recent");
   return {
-    ingestionRateBytes: number("ingestion_rate_mb") * MB,
-    ingestionBurstBytes: number("ingestion_burst_size_mb") * MB,
-    ingestionRateStrategy: config.text(
-      keyPath("ingestion_rate_strategy"),
-    ) as Limits["ingestionRateStrategy"],
-    maxLabelNameLength: number("max_label_name_length"),
-    maxLabelValueLength: number("max_label_value_length"),
-    maxLabelNamesPerSeries: number("max_label_names_per_series"),
-    rejectOldSamples: bool("reject_old_samples"),
-    rejectOldSamplesMaxAgeMs: ms("reject_old_samples_max_age"),
-    creationGracePeriodMs: ms("creation_grace_period"),
-    maxLineSize: number("max_line_size"),
-    maxLineSizeTruncate: bool("max_line_size_truncate"),
-    maxLineSizeTruncateIdentifier: config.text(keyPath("max_line_size_truncate_identifier")),
-    incrementDuplicateTimestamp: bool("increment_duplicate_timestamp"),
-    allowStructuredMetadata: bool("allow_structured_metadata"),
-    maxStructuredMetadataSize: number("max_structured_metadata_size"),
-    maxStructuredMetadataEntriesCount: number("max_structured_metadata_entries_count"),
-    discoverServiceName: config.list(keyPath("discover_service_name")),
-    discoverLogFormats: bool("discover_log_formats"),
-    discoverLogLevels: bool("discover_log_levels"),
-    logLevelFields: config.list(keyPath("log_level_fields")),
+    ...readLimitTable(LIMIT_TABLE, read),
+    shardStreams: {
+      ...readLimitTable(SHARD_STREAMS_TABLE, read),
+      ...(timeSharded && { timeShardsAfterMs }),
+    },
     discoverFields: readDiscoveredFields(config),
-    maxStreamsPerUser: number("max_streams_per_user"),
-    maxGlobalStreamsPerUser: number("max_global_streams_per_user"),
-    unorderedWrites: bool("unordered_writes"),
-    perStreamRateLimit: number("per_stream_rate_limit"),
-    perStreamRateLimitBurst: number("per_stream_rate_limit_burst"),
     otlp: readOtlpConfig(config),
-    logLevelFromJsonMaxDepth: number("log_level_from_json_max_depth"),
-    enforcedLabels: config.list(keyPath("enforced_labels")),
     policies: readStreamPolicies(config),
     blockIngestionUntilMs: parseConfigTimestamp(
       "block_ingestion_until",
-      config.text(keyPath("block_ingestion_until")),
+      config.text("limits_config.block_ingestion_until"),
     ),
-    blockIngestionStatusCode: number("block_ingestion_status_code"),
-    simulatedPushLatencyMs: ms("simulated_push_latency"),
-    shardStreams: {
-      enabled: bool("shard_streams.enabled"),
-      loggingEnabled: bool("shard_streams.logging_enabled"),
-      desiredRate: number("shard_streams.desired_rate"),
-      ...(timeSharded && { timeShardsAfterMs }),
-    },
-    maxQuerySeries: number("max_query_series"),
-    maxQueryLookbackMs: ms("max_query_lookback"),
-    maxQueryLengthMs: ms("max_query_length"),
-    maxQueryRangeMs: ms("max_query_range"),
-    maxQueryParallelism: number("max_query_parallelism"),
-    maxQueriersPerTenant: number("max_queriers_per_tenant"),
-    indexGatewayShardSize: number("index_gateway_shard_size"),
-    tsdbMaxQueryParallelism: number("tsdb_max_query_parallelism"),
-    shardBytes: number("tsdb_max_bytes_per_shard"),
-    minShardingLookbackMs: ms("min_sharding_lookback"),
-    maxStreamsMatchersPerQuery: number("max_streams_matchers_per_query"),
-    maxConcurrentTailRequests: number("max_concurrent_tail_requests"),
-    maxEntriesLimitPerQuery: number("max_entries_limit_per_query"),
-    maxChunksPerQuery: number("max_chunks_per_query"),
-    queryReadyIndexDays: number("query_ready_index_num_days"),
-    queryTimeoutMs: ms("query_timeout"),
-    splitQueriesByIntervalMs: ms("split_queries_by_interval"),
-    maxStatsCacheFreshnessMs: ms("max_stats_cache_freshness"),
-    maxMetadataCacheFreshnessMs: ms("max_metadata_cache_freshness"),
-    splitMetadataQueriesByIntervalMs: ms("split_metadata_queries_by_interval"),
-    maxCacheFreshnessMs: ms("max_cache_freshness_per_query"),
-    maxQueryBytesRead: number("max_query_bytes_read"),
-    maxQuerierBytesRead: number("max_querier_bytes_read"),
-    volumeEnabled: bool("volume_enabled"),
-    volumeMaxSeries: number("volume_max_series"),
-    requiredLabels: config.list(keyPath("required_labels")),
-    minimumLabelsNumber: number("minimum_labels_number"),
-    blockedQueries: config.items(keyPath("blocked_queries")).map(parseBlockedQuery),
-    enableMultiVariantQueries: bool("enable_multi_variant_queries"),
-    shardAggregations: config.list(keyPath("shard_aggregations")),
-    maxQueryMemoryBytes: number("max_query_memory_bytes"),
-    retentionPeriodMs: ms("retention_period"),
-    retentionStream: config.items(keyPath("retention_stream")).map(parseRetentionRule),
-    deletionMode: config.text(keyPath("deletion_mode")) as Limits["deletionMode"],
+    blockedQueries: config.items("limits_config.blocked_queries").map(parseBlockedQuery),
+    retentionStream: config.items("limits_config.retention_stream").map(parseRetentionRule),
   };
 }
 
