@@ -171,9 +171,9 @@ test("the shutdown marker survives flush=false and is removed by flush=true", as
   });
 });
 
-test("without a shutdown marker, lines stay in the WAL", async () => {
+test("with flush_on_shutdown off and no shutdown marker, lines stay in the WAL", async () => {
   await inFolder(async (cwd) => {
-    const server = await startServer([], { cwd });
+    const server = await startServer(["-ingester.flush-on-shutdown=false"], { cwd });
     await pushLines(server.url, { app: "a" }, [[nowNs(), "kept"]]);
     assert.equal((await get(server, PREPARE_SHUTDOWN_PATH)).text, "unset");
     assert.equal(await server.stop(), 0);

@@ -16,7 +16,6 @@ const MIXED_CONFIG_PATH = resolve(
 );
 const EXTRA_CONFIG = `
 limits_config: {reject_old_samples: false, max_query_length: 0}
-ingester: {wal: {flush_on_shutdown: true}}
 `;
 /**
  * MIXED_CONFIG has a boltdb-shipper period followed by a TSDB period. BOLT_CONFIG has only the

@@ -28,7 +28,7 @@ test("out-of-order old lines stay in one stream across a crash and a flush, and 
       );
     };
     for (const stage of ["memory", "replay", "store"]) {
-      const server = await startServer(["-ingester.flush-on-shutdown"], { cwd });
+      const server = await startServer([], { cwd });
       try {
         if (stage === "memory") await pushLines(server.url, { app: "a" }, lines);
         await assertFound(server.url);

@@ -67,8 +67,7 @@ test("a rebuild from chunks recovers the lines of a legacy index", async () => {
       "store: boltdb, object_store: filesystem, schema: v11, index: {prefix: index_,";
     const rebuiltPeriod = legacyPeriod.replace("boltdb", "tsdb").replace("index_,", "index_late_,");
     assert.ok(CONFIG_TEXT.includes(legacyPeriod));
-    const extraConfig =
-      "limits_config: {reject_old_samples: false}\ningester: {wal: {flush_on_shutdown: true}}\n";
+    const extraConfig = "limits_config: {reject_old_samples: false}\n";
     const writeConfig = async (name: string, schema: string) => {
       await writeFile(
         join(cwd, name),

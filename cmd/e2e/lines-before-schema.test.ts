@@ -55,12 +55,6 @@ for (const days of [0, 1]) {
       }
       assert.deepEqual(await queryLines(first), lines);
       await first.stop();
-      // One run with `flush_on_shutdown` moves the lines from the WAL to the store.
-      await writeFile(
-        join(cwd, "flush.yaml"),
-        `${buildConfig(cwd, from)}ingester: {wal: {flush_on_shutdown: true}}`,
-      );
-      await (await startServer(["-config.file=flush.yaml"], { cwd })).stop();
       const second = await startServer([`-config.file=${file}`], { cwd });
       assert.deepEqual(await queryLines(second), lines);
       await second.stop();

@@ -62,8 +62,9 @@ async function withStalledFlush(
 }
 
 for (const kind of ["silence", "slowDown"] as const) {
-  test(`a ${kind} store fault does not block shutdown, and the WAL keeps every line`, async () => {
-    await withStalledFlush(kind, [], async ({ stop, recoverAndQuery }) => {
+  test(`a ${kind} store fault does not block a shutdown without a flush`, async () => {
+    const flags = ["-ingester.flush-on-shutdown=false"];
+    await withStalledFlush(kind, flags, async ({ stop, recoverAndQuery }) => {
       const { code, log } = await stop();
       assert.match(log, /level=warn .*msg="aborting store requests for shutdown/);
       assert.match(log, /msg="lokits stopped"/);
@@ -71,17 +72,29 @@ for (const kind of ["silence", "slowDown"] as const) {
       assert.equal(await recoverAndQuery(), "kept\n");
     });
   });
+
+  test(`a ${kind} store fault ends the flush at shutdown, which is logged and exits with 1`, async () => {
+    const flags = ["-server.graceful-shutdown-timeout=2s"];
+    await withStalledFlush(kind, flags, async ({ stop, recoverAndQuery }) => {
+      const { code, log } = await stop();
+      assert.match(log, /level=error .*could not be flushed stay in the WAL.* chunks=1/);
+      assert.match(
+        log,
+        /level=error .*msg="lokits stopped, but the shutdown was incomplete" .*the store did not respond/,
+      );
+      assert.equal(code, 1);
+      assert.equal(await recoverAndQuery(), "kept\n");
+    });
+  });
 }
 
-test("a hanging flush on shutdown times out, is logged and exits with 1", async () => {
-  const flags = ["-ingester.flush-on-shutdown=true", "-server.graceful-shutdown-timeout=2s"];
+test("a second signal ends a shutdown that waits for the store, and the WAL keeps every line", async () => {
+  const flags = ["-server.graceful-shutdown-timeout=10m"];
   await withStalledFlush("silence", flags, async ({ stop, recoverAndQuery }) => {
-    const { code, log } = await stop();
-    assert.match(
-      log,
-      /level=error .*msg="lokits stopped, but the shutdown was incomplete" .*the store did not respond/,
-    );
-    assert.equal(code, 1);
+    // Signals count as one for a second.
+    const timer = setInterval(stop, 500);
+    const { code } = await stop().finally(() => clearInterval(timer));
+    assert.equal(code, 143);
     assert.equal(await recoverAndQuery(), "kept\n");
   });
 });

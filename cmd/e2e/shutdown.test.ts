@@ -25,6 +25,29 @@ test("after SIGTERM, /ready fails while pushes are still served during shutdown_
   });
 });
 
+test("a stop flushes, so that the store has every line without the WAL", async () => {
+  await inFolder(async (cwd) => {
+    const server = await startServer([], { cwd });
+    await pushLines(server.url, { app: "a" }, [[nowNs(), "kept"]]);
+    assert.equal(await server.stop(), 0);
+    assert.match(server.log(), /msg="flushing before the stop" chunks_left=1/);
+    await rm(join(cwd, "lokits-data/wal"), { recursive: true });
+    const query = ["query", '{app="a"}', "--store", "lokits-data/chunks", "-o", "raw"];
+    assert.equal((await lokits(query, { cwd })).stdout, "kept\n");
+  });
+});
+
+test("a stop leaves the lines in the WAL if the store is in memory", async () => {
+  await inFolder(async (cwd) => {
+    const first = await startServer(["--store", "inmemory:"], { cwd });
+    await pushLines(first.url, { app: "a" }, [[nowNs(), "kept"]]);
+    assert.equal(await first.stop(), 0);
+    const second = await startServer(["--store", "inmemory:"], { cwd });
+    const query = ["query", '{app="a"}', "--addr", second.url, "-o", "raw"];
+    assert.equal((await lokits(query).finally(() => second.stop())).stdout, "kept\n");
+  });
+});
+
 test("a server that has stopped leaves no spill files, which no delete request could reach", async () => {
   await inFolder(async (cwd) => {
     const wal = join(cwd, "lokits-data/wal");
@@ -97,7 +120,7 @@ test("SIGHUP stops a server gracefully", async () => {
 
 test("a failed flush on shutdown is logged and loses nothing", async () => {
   await inFolder(async (cwd) => {
-    const server = await startServer(["-ingester.flush-on-shutdown=true"], { cwd });
+    const server = await startServer([], { cwd });
     await pushLines(server.url, { app: "a" }, [[nowNs(), "kept"]]);
     // Replace the chunk directory with a file, so that the flush fails.
     const chunks = join(cwd, "lokits-data/chunks");

@@ -50,7 +50,6 @@ common:
   storage: {${storage}}
 ingester:
   lifecycler: {id: "../rack 1/größe%2F?#"}
-  wal: {flush_on_shutdown: true}
 limits_config: {reject_old_samples: false, retention_period: 48h, deletion_mode: filter-and-delete}
 compactor: {retention_enabled: true, retention_delete_delay: 0s, delete_request_store: ${store}}
 schema_config:

@@ -14,7 +14,6 @@ function buildConfig(cwd: string, store: string, storeYaml: string): string {
   return `auth_enabled: false
 server: {http_listen_address: 127.0.0.1}
 common: {path_prefix: ${cwd}/data, replication_factor: 1, ring: {kvstore: {store: inmemory}}}
-ingester: {wal: {flush_on_shutdown: true}}
 schema_config:
   configs:
     - {from: 2024-01-01, store: tsdb, object_store: ${store}, schema: v13, index: {prefix: index_, period: 24h}}

@@ -54,6 +54,7 @@ test("every flag of the specification sets its key", () => {
 /** Keys whose defaults deliberately differ from the list. */
 const OTHER_DEFAULTS = new Set([
   "ingester.chunk_encoding", // zstd is twice as quick as gzip.
+  "ingester.wal.flush_on_shutdown", // The WAL's disk may never be used again.
   "distributor.max_decompressed_size", // Loki's 5 GB would exhaust most machines' memory.
   "limits_config.discover_service_name", // It would add a label that 2.9.1 does not.
   "limits_config.discover_log_levels",

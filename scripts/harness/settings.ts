@@ -46,7 +46,7 @@ export function baseSettings({ folder, s3Url }: Storage, port: number): Settings
       storage: s3Url ? { s3: s3Settings(s3Url) } : { filesystem },
     },
     ingester: {
-      wal: { dir: `${folder}/wal`, flush_on_shutdown: true },
+      wal: { dir: `${folder}/wal` },
       lifecycler: { min_ready_duration: "0s" },
     },
     schema_config: {

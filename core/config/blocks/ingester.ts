@@ -244,9 +244,9 @@ export const INGESTER: readonly KeyDefinition[] = [
     lokitsOnly: true,
   }),
   setting("wal.flush_on_shutdown", "bool", {
-    default: "false",
+    default: "true",
     flag: "ingester.flush-on-shutdown",
-    description: "Flushes all chunks to the store at shutdown",
+    description: "Flushes all chunks to the store at shutdown. Otherwise they stay in the WAL",
   }),
   setting("wal.replay_memory_ceiling", "size", {
     default: "4GB",

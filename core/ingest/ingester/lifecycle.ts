@@ -33,6 +33,7 @@ interface StopOptions {
 }
 
 const FLUSH_RETRY_MS = 2000;
+const PROGRESS_PERIOD_MS = 5000;
 /** A sweep is urgent if the waiting chunks on the disk would fill this fraction of their memory. */
 const BEHIND_FRACTION = 1 / 4;
 
@@ -184,9 +185,12 @@ export class IngesterLifecycle {
     this.#phase = { name: "stopping" };
     this.#ingester.rejectPushes("Ingester is shutting down");
     this.#stop.abort();
+    const flushes = flush || this.#wal === undefined;
+    const done = new AbortController();
+    if (flushes) void this.#logFlushProgress(done.signal);
     await this.#loops;
     try {
-      if (flush || this.#wal === undefined) {
+      if (flushes) {
         // The other replicas take over now, and leave out only the chunks that are indexed. The
         // flush retries a failure.
         if (this.flusher.sharing !== undefined) await this.flusher.uploadIndex().catch(() => {});
@@ -196,6 +200,7 @@ export class IngesterLifecycle {
         await this.#checkpointAfterIndex();
       }
     } finally {
+      done.abort();
       await this.#diskMonitor?.idle;
       await this.#ingester.memory.idle;
       await this.#ingester.liveIndex?.idle;
@@ -205,14 +210,38 @@ export class IngesterLifecycle {
     }
   }
 
+  async #logFlushProgress(done: AbortSignal): Promise<void> {
+    const { clock, logger } = this.#deps;
+    while (!done.aborted) {
+      const chunks = this.#countUnstoredChunks();
+      if (chunks > 0) logger.log("info", "flushing before the stop", { chunks_left: chunks });
+      await clock.sleep(PROGRESS_PERIOD_MS, done);
+    }
+  }
+
+  #countUnstoredChunks(): number {
+    let count = 0;
+    for (const _ of unindexedChunks(this.#ingester)) count++;
+    return count;
+  }
+
   async #flushWithRetries(retryMs: number): Promise<void> {
-    const { clock } = this.#deps;
+    const { clock, logger } = this.#deps;
     const deadlineMs = clock.ticksMs() + retryMs;
     for (;;) {
       try {
         return await this.flusher.sweep({ force: true });
       } catch (error) {
-        if (clock.ticksMs() + FLUSH_RETRY_MS > deadlineMs) throw error;
+        if (clock.ticksMs() + FLUSH_RETRY_MS > deadlineMs) {
+          const outcome =
+            this.#wal === undefined
+              ? "are lost, because the WAL is disabled"
+              : "stay in the WAL: keep its directory for the next start";
+          logger.log("error", `the lines that could not be flushed ${outcome}`, {
+            chunks: this.#countUnstoredChunks(),
+          });
+          throw error;
+        }
         await clock.sleep(FLUSH_RETRY_MS);
       }
     }

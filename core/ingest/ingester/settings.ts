@@ -78,7 +78,7 @@ export const DEFAULT_INGESTER: IngesterSettings = {
   wal: {
     enabled: true,
     checkpointDurationMs: 5 * 60_000,
-    flushOnShutdown: false,
+    flushOnShutdown: true,
     replayMemoryCeiling: 4 * 2 ** 30,
     diskFullThreshold: 0.9,
     sync: "commit",

@@ -377,6 +377,8 @@ export class IngesterRole {
   }
 
   async #shouldFlushOnStop(): Promise<boolean> {
+    // A store in memory ends with the process, so only the WAL can keep the lines.
+    if (this.#ports.hasVolatileStore) return false;
     return this.#context.ingesterSettings.wal.flushOnShutdown || (await this.#isMarkerSet());
   }
 

@@ -57,8 +57,6 @@ common:
       {{- end }}
   {{- end }}
 ingester:
-  # A pod that is removed for good must leave no lines behind on its volume.
-  wal: {flush_on_shutdown: true}
   lifecycler:
     # One failed replica must not keep a restarted one out of the Service.
     readiness_check_ring_health: false

@@ -79,7 +79,6 @@ const SETTINGS = {
 const CHART_SETTINGS = {
   "ingester.lifecycler.membership": "cluster",
   "ingester.lifecycler.readiness_check_ring_health": false,
-  "ingester.wal.flush_on_shutdown": true,
   "ingester.shutdown_flush_timeout": msToNs(60_000),
 };
 

@@ -10,7 +10,8 @@ services:
     volumes: ["logs:/lokits-data"]
     read_only: true
     cap_drop: [ALL]
-    stop_grace_period: 1m
+    # A stop flushes all lines to the store.
+    stop_grace_period: 5m
     restart: unless-stopped
 
   grafana:
