@@ -109,7 +109,8 @@ async function walReplay(rawArgs: readonly string[]): Promise<number> {
     `${pluralize(count, "line")} in ${pluralize(report.records, "record")} of ${report.segments} segments, ${report.bytes} bytes; ` +
       `${report.corrupt} damaged records, ${report.torn} torn tails, ${report.holes} holes`,
   );
-  if (store === undefined) return verify && damages.length > 0 ? 1 : 0;
+  // A crash leaves a torn tail, whose lines were never acknowledged.
+  if (store === undefined) return damages.some(({ kind }) => verify || kind !== "torn") ? 1 : 0;
   // With both --verify and --store, the pass above only checked the WAL. A second pass stores it.
   if (damages.length === 0) return await storeIn(store);
   throw new Error(

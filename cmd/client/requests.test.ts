@@ -51,7 +51,11 @@ test("each command sends logcli's parameters, sorted as in Go", async () => {
         query: selector,
         ...TIME_RANGE_PARAMS,
       };
-      await assertRequest(["query", selector, ...TIME_RANGE_FLAGS], "query_range", logQueryParams);
+      await assertRequest(
+        ["query", selector, ...TIME_RANGE_FLAGS, "--limit=30"],
+        "query_range",
+        logQueryParams,
+      );
       await assertRequest(
         [
           "query",
@@ -106,12 +110,12 @@ test("each command sends logcli's parameters, sorted as in Go", async () => {
         ...TIME_RANGE_PARAMS,
       });
       await assertRequest(["volume", selector, ...TIME_RANGE_FLAGS], "index/volume", {
-        limit: "30",
+        limit: "2147483647",
         query: selector,
         ...TIME_RANGE_PARAMS,
       });
       await assertRequest(["volume_range", selector, ...TIME_RANGE_FLAGS], "index/volume_range", {
-        limit: "30",
+        limit: "2147483647",
         query: selector,
         step: "3600",
         ...TIME_RANGE_PARAMS,
@@ -120,7 +124,7 @@ test("each command sends logcli's parameters, sorted as in Go", async () => {
         ["detected-fields", selector, "f", ...TIME_RANGE_FLAGS],
         "detected_field/f/values",
         {
-          limit: "100",
+          limit: "10000",
           line_limit: "1000",
           query: selector,
           step: "10",

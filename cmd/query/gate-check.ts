@@ -27,7 +27,13 @@ import { LEVEL_LABELS } from "../../core/model/line-level.ts";
 import type { Matcher } from "../../core/model/matcher.ts";
 import type { OutputEntry } from "../terminal/output.ts";
 import { fetchNewestLines, getScannedRange } from "./empty-result.ts";
-import type { QuerySource, UserQuery } from "./user-query.ts";
+import {
+  defaultStep,
+  type QuerySource,
+  type RemoteSource,
+  tryParseQuery,
+  type UserQuery,
+} from "./user-query.ts";
 
 /** A reason why an empty result proves nothing. */
 export interface BlindSpot {
@@ -35,7 +41,7 @@ export interface BlindSpot {
    * - `selector`: the selector matches nothing in the files.
    * - `empty`: the selector has no lines in the time range.
    * - `filter`: a label filter or level matcher can never match.
-   * - `input`: part of the input was skipped or is encoded.
+   * - `input`: part of the input was skipped, is encoded or lies between two points.
    */
   readonly kind: "selector" | "empty" | "filter" | "input";
   readonly message: string;
@@ -49,6 +55,27 @@ const MAX_LISTED_VALUES = 5;
 /** On files these labels select a part of the log, so a value that never occurs is a mistake. */
 const SECTION_LABELS = ["job", "step", "pod", "container", "filename"];
 
+/**
+ * Places the points of a metric query so that every line of the time range counts towards one. By
+ * default they may be further apart than the query's `[range]`, and stop short of the end.
+ */
+export async function withGaplessSteps(
+  userQuery: UserQuery,
+  source: RemoteSource,
+): Promise<UserQuery> {
+  const expr = tryParseQuery(userQuery.text);
+  if (expr === undefined || expr.kind === "log" || userQuery.instantTime !== undefined)
+    return userQuery;
+  const { start, end } = await source.resolveWindow(userQuery);
+  const step =
+    userQuery.step ||
+    collectRanges(expr).reduce(
+      (shortest, { range }) => (range > 0n && range < shortest ? range : shortest),
+      defaultStep(start, end),
+    );
+  return { ...userQuery, start: start + ((end - start) % step), end, step };
+}
+
 /** Returns a reason why the query could not have matched, or undefined if none is found. */
 export async function findBlindSpot(
   userQuery: UserQuery,
@@ -57,6 +84,13 @@ export async function findBlindSpot(
   const expr = parseQuery(userQuery.text);
   const scans: readonly LogRange[] =
     expr.kind === "log" ? [{ log: expr, range: 0n, offset: 0n }] : collectRanges(expr);
+  const { step } = userQuery;
+  if (expr.kind !== "log" && step !== undefined && scans.some(({ range }) => range < step))
+    return {
+      kind: "input",
+      message:
+        "--step is longer than the query's [range], so lines between points were not counted",
+    };
   const empty: BlindSpot[] = [];
   for (const scan of scans) {
     const blindSpot = await checkScan(scan, userQuery, querySource);

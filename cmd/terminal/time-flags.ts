@@ -46,6 +46,13 @@ export function defaultToLastHour(
   return { start: start ?? resolvedEnd - HOUR, end: resolvedEnd };
 }
 
+/** Says that a server's default range applies, so that nobody takes the result for all the data. */
+export function noteDefaultRange(flags: Flags): void {
+  if (["from", "since"].some(flags.wasPassed) || flags.isEnabled("quiet")) return;
+  const hour = flags.wasPassed("to") ? "the hour before --to" : "the last hour";
+  console.error(`Searching ${hour}. For another range, add --since or --from.`);
+}
+
 /** Parses the value of a time flag. Throws UsageError if it is invalid. */
 export function parseTime(name: string, text: string, context: TimeContext): bigint {
   const time = parseTimeExpression(text, context);

@@ -56,6 +56,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "cmd/cli/query/query.test.ts",
   "cmd/cli/query/search-syntax.test.ts",
   "cmd/cli/query/time-order.test.ts",
+  "cmd/cli/query/whole-job.test.ts",
   "cmd/cli/ring/ring.test.ts",
   "cmd/cli/rules/cluster.test.ts",
   "cmd/cli/rules/end-to-end.test.ts",

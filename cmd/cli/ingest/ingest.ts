@@ -19,7 +19,7 @@ import {
 } from "../../client/client-flags.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { INTERRUPTED, onStop } from "../../platform/stop-signals.ts";
-import { openFiles } from "../../query/files/input-files.ts";
+import { openFiles, wasFullyRead } from "../../query/files/input-files.ts";
 import { describeGuessedTimes } from "../../query/files/timestamp-notes.ts";
 import { DistinctEntries } from "../../stores/import/distinct-entries.ts";
 import {
@@ -106,7 +106,7 @@ Examples:
   lokits ingest --label job=ci --store file:///srv/loki build.log.gz
   lokits ingest -config.file=/etc/promtail/config.yaml
   lokits ingest --label app=shop --timestamp-field ts --timestamp-format UnixMs --store file:///srv/loki old/*.jsonl
-  lokits query '{app="shop"}' --limit 0 --forward -o jsonl | lokits ingest --from-json --store file:///srv/copy`,
+  lokits query '{app="shop"}' --forward -o jsonl | lokits ingest --from-json --store file:///srv/copy`,
   },
   args,
   run: async ({ rawArgs }) =>
@@ -129,7 +129,7 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
   // This call only validates the flags before any input is read, so the modification time is a
   // placeholder.
   parseTimestampFlags(flags, { modifiedMs: 0 });
-  const { inputs, unreadableNamedCount } = await openFiles(flags.positionals, {
+  const files = await openFiles(flags.positionals, {
     labels: [],
     zone: resolveTimezone(flags).name,
     layout: flags.text("time-format"),
@@ -139,6 +139,7 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
     onReadError: warn,
     onNote: warn,
   });
+  const { inputs } = files;
   inputs.flatMap(({ formatWarning }) => formatWarning ?? []).forEach(warn);
   warnAboutUnusedFlags(flags);
   // This keeps repeated lines from being dropped as duplicates.
@@ -220,8 +221,7 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
   if (timeRange !== undefined && !flags.isEnabled("quiet")) printRangeOfOldLines(timeRange);
   console.error(`${signal.aborted ? "interrupted: " : ""}${pluralize(lines, "line")} ingested`);
   if (signal.aborted) return INTERRUPTED;
-  const lacksRecords = inputs.some(({ isSplit, isDamaged }) => isSplit && isDamaged);
-  return unreadableNamedCount > 0 || lacksRecords ? 1 : 0;
+  return wasFullyRead(files) ? 0 : 1;
 }
 
 function warnAboutUnusedFlags(flags: Flags): void {

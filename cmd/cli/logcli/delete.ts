@@ -9,7 +9,7 @@ import { getListField, readResponseJson } from "../../client/response.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
-import { defaultToLastHour, parseTimeRangeFlags } from "../../terminal/time-flags.ts";
+import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
 import { API_ARGS, parseApiFlags } from "./loki-api.ts";
 
 const args: ArgsDef = {
@@ -71,13 +71,13 @@ async function create(flags: Flags): Promise<number> {
   if (query === undefined)
     throw new UsageError("a query is required to select the lines to delete");
   const now = runtime.clock.now();
-  const { start, end } = defaultToLastHour(parseTimeRangeFlags(flags, now), now);
+  const { start, end = now } = parseTimeRangeFlags(flags, now);
+  if (start === undefined)
+    throw new UsageError("a time range is required: add --since, or --from and optionally --to");
   const seconds = (time: bigint) => String(time / 1_000_000_000n);
-  const params = new URLSearchParams({
-    query,
-    start: seconds(start),
-    end: seconds(end),
-  });
+  const params = new URLSearchParams({ query, start: seconds(start) });
+  // Without an end the server takes its own time, which includes the lines of the current second.
+  if (flags.wasPassed("to")) params.set("end", seconds(end));
   const interval = flags.text("max-interval");
   if (interval !== undefined) params.set("max_interval", interval);
   // Print the range even with --quiet: times without a zone are read as local, and a misread range

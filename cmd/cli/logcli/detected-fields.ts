@@ -6,6 +6,7 @@ import { type ArgsDef, defineCommand } from "citty";
 import { getListField } from "../../client/response.ts";
 import { UsageError } from "../../terminal/flags.ts";
 import { print, wantsColour } from "../../terminal/output.ts";
+import { warn } from "../../terminal/stderr-log.ts";
 import { parseDuration } from "../../terminal/time-flags.ts";
 import { API_ARGS, openApi, parseApiFlags, printWarnings } from "./loki-api.ts";
 
@@ -17,7 +18,7 @@ const args: ArgsDef = {
     type: "string",
     valueHint: "N",
     description: "Maximum fields or values to print",
-    default: "100",
+    default: "10000",
   },
   "line-limit": {
     type: "string",
@@ -60,7 +61,8 @@ async function detectedFields(rawArgs: readonly string[]): Promise<number> {
   const api = await openApi(flags);
   const params = api.timeRangeParams();
   params.set("query", query);
-  params.set("limit", String(flags.integer("limit", 1)));
+  const limit = flags.integer("limit", 1)!;
+  params.set("limit", String(limit));
   params.set("line_limit", String(flags.integer("line-limit", 1)));
   params.set("step", String(Number(parseDuration("step", flags.text("step")!)) / 1e9));
   const path =
@@ -68,6 +70,12 @@ async function detectedFields(rawArgs: readonly string[]): Promise<number> {
       ? "/loki/api/v1/detected_fields"
       : `/loki/api/v1/detected_field/${encodeURIComponent(field)}/values`;
   const body = await api.get(path, params);
+  if (!flags.isEnabled("quiet"))
+    console.error(
+      `Sampling the newest ${params.get("line_limit")} lines. For more, add --line-limit.`,
+    );
+  if (getListField(body, field === undefined ? "fields" : "values").length >= limit)
+    warn(`the list stops at ${limit} entries: raise --limit for more`);
   const mode = flags.text("output");
   await print(
     mode === "raw" ? [JSON.stringify(body)] : formatFields(body, field, mode === "jsonl"),

@@ -275,10 +275,10 @@ b           1              1
       const { stdout } = await lokits(["volume", '{a="b"}', ...flags, ...addrFlags]);
       assert.equal(stdout, JSON.stringify(result, null, 2));
       const { params } = requests[0]!;
-      // The default limit is 30, and the default step of volume_range is one hour.
+      // All series are requested, and the default step of volume_range is one hour.
       assert.deepEqual(
         ["targetLabels", "aggregateBy", "limit"].map((name) => params.get(name)),
-        ["a,c", "labels", "30"],
+        ["a,c", "labels", "2147483647"],
       );
       await lokits(["volume_range", '{a="b"}', ...addrFlags]);
       assert.equal(requests[1]!.params.get("step"), "3600");

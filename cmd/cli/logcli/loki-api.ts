@@ -20,7 +20,7 @@ import {
   rejectExtraArgs,
   UsageError,
 } from "../../terminal/flags.ts";
-import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
+import { noteDefaultRange, parseTimeRangeFlags } from "../../terminal/time-flags.ts";
 import {
   OUTPUT_ARG,
   parseRemoteLocation,
@@ -68,6 +68,7 @@ export async function openApi(flags: Flags): Promise<LokiApi> {
   const source = await openRemoteSource(parseRemoteLocation(flags), {
     quiet: flags.isEnabled("quiet"),
   });
+  if (source.kind === "server") noteDefaultRange(flags);
   const range = await buildWindowParams(source, parseTimeRangeFlags(flags, runtime.clock.now()));
   const get: LokiApi["get"] = async (path, params) => {
     try {

@@ -12,10 +12,13 @@ import { parseDuration } from "../../terminal/time-flags.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
 import { API_ARGS, openApi, parseApiFlags, printWarnings } from "./loki-api.ts";
 
+/** The API has no value for "all". A server fails the request beyond `volume_max_series`. */
+const ALL_SERIES = 2 ** 31 - 1;
+
 const args: ArgsDef = {
   query: { type: "positional", description: "Selector", required: true },
   ...API_ARGS,
-  limit: { type: "string", valueHint: "N", description: "Maximum series to print", default: "30" },
+  limit: { type: "string", valueHint: "N", description: "Maximum series to print; all by default" },
   targetLabels: {
     type: "string",
     description: "Label to group by, may be repeated",
@@ -74,7 +77,7 @@ async function volume(
   const api = await openApi(flags);
   const params = api.timeRangeParams();
   params.set("query", query);
-  params.set("limit", String(flags.integer("limit", 1)));
+  params.set("limit", String(flags.integer("limit", 1) ?? ALL_SERIES));
   const targets = flags.list("targetLabels");
   if (targets.length > 0) params.set("targetLabels", targets.join(","));
   if (flags.isEnabled("aggregateByLabels")) params.set("aggregateBy", "labels");

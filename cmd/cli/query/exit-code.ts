@@ -8,7 +8,6 @@ import { ExitError } from "../../platform/exit-error.ts";
 import { escapeForTerminal } from "../../platform/terminal-escape.ts";
 import type { BlindSpot } from "../../query/gate-check.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
-import { warn } from "../../terminal/stderr-log.ts";
 
 /** The exit code of a gate that could not do its check. */
 export const EXIT_GATE_ERROR = 3;
@@ -27,23 +26,15 @@ export function getExitCode(
   { found, isComplete, hasUnreadableFile = false }: Outcome,
 ): number {
   if (flags.isEnabled("fail-on-match") && found > 0) return 1;
-  const hasFailed = hasUnreadableFile || (flags.isEnabled("strict") && !isComplete);
+  const isStrict = !flags.wasPassed("strict") || flags.isEnabled("strict");
+  const hasFailed = hasUnreadableFile || (isStrict && !isComplete);
   if (!isGate(flags)) return hasFailed ? 1 : 0;
   // Finding nothing in incomplete data proves nothing, so the gate cannot decide.
   if (hasFailed || (found === 0 && !isComplete)) return EXIT_GATE_ERROR;
-  // When both flags are set, --fail-on-empty refers to empty input instead of an empty result. The
-  // caller has already checked the input.
+  // Beside --fail-on-match, --fail-on-empty refers to empty input, which the caller has ruled out.
   return flags.isEnabled("fail-on-empty") && !flags.isEnabled("fail-on-match") && found === 0
     ? 1
     : 0;
-}
-
-/**
- * Returns true if both --fail-on flags are set. The command then also fails when the query could
- * not have matched, for example because of a misspelt label.
- */
-export function isStrictGate(flags: Flags): boolean {
-  return flags.isEnabled("fail-on-match") && flags.isEnabled("fail-on-empty");
 }
 
 /** If a --fail-on flag is set, wraps any error but a UsageError so that the CLI exits with 3. */
@@ -53,17 +44,16 @@ export function withExitCode(flags: Flags, error: unknown): unknown {
     : new ExitError(error, EXIT_GATE_ERROR);
 }
 
-function isGate(flags: Flags): boolean {
+export function isGate(flags: Flags): boolean {
   return flags.isEnabled("fail-on-match") || flags.isEnabled("fail-on-empty");
 }
 
-/** Warns, or throws if the gate must fail. */
-export function reportBlindSpot(flags: Flags, blindSpot: BlindSpot | undefined): void {
-  if (blindSpot === undefined || (blindSpot.kind === "empty" && flags.isEnabled("allow-empty")))
-    return;
-  const message = escapeForTerminal(blindSpot.message);
-  const isFatalSelector = blindSpot.kind === "selector" && !flags.isEnabled("allow-empty");
-  if (flags.isEnabled("fail-on-empty") || isFatalSelector) throw new Error(message);
-  const allowEmptyHint = blindSpot.kind === "empty" ? ", --allow-empty accepts it" : "";
-  warn(`${message} (--fail-on-empty fails on that${allowEmptyHint})`);
+/** Throws if the query could not have matched, unless --allow-empty accepts the reason. */
+export function rejectBlindSpot(flags: Flags, blindSpot: BlindSpot | undefined): void {
+  if (blindSpot === undefined) return;
+  const isEmpty = blindSpot.kind === "empty" || blindSpot.kind === "selector";
+  if (isEmpty && flags.isEnabled("allow-empty")) return;
+  throw new Error(
+    escapeForTerminal(blindSpot.message) + (isEmpty ? " (--allow-empty accepts that)" : ""),
+  );
 }

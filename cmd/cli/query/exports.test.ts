@@ -63,13 +63,12 @@ test("input that is not understood neither passes a gate nor has no errors", asy
   assert.match((await lokits(["summary"], { stdin })).stdout, /^Not understood/);
 });
 
-test("a gate on text warns of input that is not understood, and a strict one stops", async () => {
+test("a gate on text stops at input that is not understood", async () => {
   const stdin = "<html><body>Please sign in</body></html>\n";
   for (const [flags, code, warns] of [
     [[], 0, false],
-    [["--fail-on-match"], 0, true],
-    [["--fail-on-match", "--fail-on-empty"], 3, true],
-    [["--fail-on-match", "--fail-on-empty", "--plain"], 0, false],
+    [["--fail-on-match"], 3, true],
+    [["--fail-on-match", "--plain"], 0, false],
   ] as const) {
     const result = await lokits(["query", "panic", ...flags], { stdin });
     assert.deepEqual([result.code, result.stderr.includes("was not understood")], [code, warns]);

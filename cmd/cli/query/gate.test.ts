@@ -64,7 +64,9 @@ const CASES: readonly { args: string[]; code: number; output: RegExp | string }[
     code: COULD_NOT_CHECK,
     output: /parse error/,
   },
-  { args: ["ERROR.*boom", "plain.log", FAIL_ON_MATCH], code: 0, output: /add -E/ },
+  { args: ["ERROR.*boom", "plain.log", FAIL_ON_MATCH], code: COULD_NOT_CHECK, output: /add -E/ },
+  { args: ["level=error", "pod.log", FAIL_ON_MATCH], code: COULD_NOT_CHECK, output: /add -s/ },
+  { args: ["-F", "level=error", "pod.log", FAIL_ON_MATCH], code: 0, output: "" },
   {
     args: ["-E", "ERROR.*\\<boom", "plain.log", FAIL_ON_MATCH],
     code: CONDITION_MET,
@@ -209,7 +211,7 @@ test("file queries give the expected output and exit code, and fail if the input
     assert.deepEqual(mismatches, []);
   }));
 
-test("--fail-on-match warns if the query could not have matched, and exits with 3 if --fail-on-empty is also set", () =>
+test("--fail-on-match exits with 3 if the query could not have matched", () =>
   inFolder(async (folder) => {
     // The field `rare` occurs on only one of the 2,001 lines.
     const app = `{"ts":1715679007,"rare":1}\n${'{"ts":1715679008,"level":"INFO","status":200}\n'.repeat(2000)}`;
@@ -232,9 +234,8 @@ test("--fail-on-match warns if the query could not have matched, and exits with 
       writeFileSync(join(folder, name), text);
     }
     const store = ["--store", `file://${folder}/bucket`];
-    // Each case runs twice. With --fail-on-match alone, it exits with `code` (0 by default). With
-    // --fail-on-empty added, it exits with 3 if it has a `message`, and otherwise with 0.
-    const cases: [query: string, input: string, message?: RegExp, code?: number][] = [
+    // A case exits with 3 if it has a `message`, and otherwise with 0. --fail-on-empty changes nothing.
+    const cases: [query: string, input: string, message?: RegExp][] = [
       ["| json | stauts >= 500", "app", /no line has a label stauts/],
       ["| logfmt | status >= 500", "app", /label status/],
       ['| error != ""', "app", /label error/],
@@ -245,7 +246,7 @@ test("--fail-on-match warns if the query could not have matched, and exits with 
       ['| detected_level="warning"', "app", /detected_level is one of/],
       ['{detected_level=~"ERROR|FATAL"}', "app", /detected_level is one of/],
       ['| json | level="error"', "app", /"INFO"/],
-      ['{step="Tests"} |= "x"', "steps", /has no lines/, 3],
+      ['{step="Tests"} |= "x"', "steps", /has no lines/],
       ['| step="Tests" |= "x"', "steps", /"Run tests"/],
       ["ERROR", "app --since 1h", /no lines in the time range/],
       ["ERROR.*x", "app", /add -E/],
@@ -253,7 +254,7 @@ test("--fail-on-match warns if the query could not have matched, and exits with 
       ["<nil>", "docker", /JSON escapes/],
       ["ERROR", "wide", /UTF-16/],
       ["ERROR", "hidden", /hidden.*\.cache/],
-      ["ERROR", "binary", /binary files/, 3],
+      ["ERROR", "binary", /binary files/],
       ['{app="a"} | json | stauts >= 500', "bucket", /label stauts/],
       ['{app="a"} | json | status >= 500', "bucket"],
       ["| json | status >= 500 or code >= 500", "app"],
@@ -278,24 +279,23 @@ test("--fail-on-match warns if the query could not have matched, and exits with 
       }),
     ]);
     const mismatches: string[] = [];
-    for (const [query, input, message, codeWithOneFlag = 0] of cases) {
-      const codeWithBothFlags = message ? COULD_NOT_CHECK : 0;
-      for (const expectedCode of [codeWithOneFlag, codeWithBothFlags]) {
-        const { code, stderr } = results.shift()!;
+    for (const [query, input, message] of cases) {
+      const expectedCode = message ? COULD_NOT_CHECK : 0;
+      for (const { code, stderr } of results.splice(0, 2)) {
         const stderrMatches = message ? message.test(stderr) : stderr === "";
         if (code !== expectedCode || !stderrMatches)
           mismatches.push(`${query} ${input}: ${code} ${stderr}`);
       }
     }
     for (const [label, code] of Object.entries({ rare: 0, stauts: 3 })) {
-      const args = ["query", `| json | ${label} > 1`, FAIL_ON_MATCH, "--fail-on-empty"];
+      const args = ["query", `| json | ${label} > 1`, FAIL_ON_MATCH];
       const piped = await lokits(args, { stdin: app });
       if (piped.code !== code) mismatches.push(`piped ${label}: ${piped.code} ${piped.stderr}`);
     }
     assert.deepEqual(mismatches, []);
   }));
 
-test("--fail-on-match on a bucket or server warns or fails if the selector matches no lines", () =>
+test("--fail-on-match on a bucket or server exits with 3 if the selector matches no lines", () =>
   inFolder(async (folder) => {
     const file = join(folder, "shop.log");
     writeFileSync(file, "2024-05-14T09:30:07Z ready\n");
@@ -314,16 +314,14 @@ test("--fail-on-match on a bucket or server warns or fails if the selector match
           [3, "instant-query", 'count_over_time({app="shop"}[1h] offset 1h)', ...now],
           [3, "query", '{app="shpo"}', ...addr],
         ];
-        const [, warned, allowed, ...results] = await runCommands([
+        const [, allowed, ...results] = await runCommands([
           { args: ["ingest", file, "--label", "app=shop", "--label", "level=info", ...store] },
-          { args: ["query", '{app="shpo"}', FAIL_ON_MATCH, "-q", ...addr] },
           { args: ["query", '{app="shpo"}', FAIL_ON_MATCH, "-q", "--allow-empty", ...addr] },
           ...cases.map(([, ...args]) => ({
-            args: [...args, FAIL_ON_MATCH, "--fail-on-empty", "-q"],
+            args: [...args, FAIL_ON_MATCH, "-q"],
           })),
         ]);
-        assert.deepEqual([warned!.code, allowed!.code, allowed!.stderr], [0, 0, ""]);
-        assert.match(warned!.stderr, /^warning: .*nothing was checked/);
+        assert.deepEqual([allowed!.code, allowed!.stderr], [0, ""]);
         for (const [index, [code, ...args]] of cases.entries()) {
           assert.match(results[index]!.stderr, code === 0 ? /^$/ : /nothing was checked/);
           assert.equal(results[index]!.code, code, args.join(" "));

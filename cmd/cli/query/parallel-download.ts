@@ -17,7 +17,7 @@ import { isMetric } from "../../query/user-query.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { getWriter, Output } from "../../terminal/output.ts";
 import { logToStderr } from "../../terminal/stderr-log.ts";
-import { parseDuration } from "../../terminal/time-flags.ts";
+import { noteDefaultRange, parseDuration } from "../../terminal/time-flags.ts";
 import { Printer } from "./print.ts";
 import { buildLineOptions } from "./query-flags.ts";
 
@@ -120,6 +120,7 @@ export async function downloadParts(
   const { fetchLines, withDefaultTimeRange } = await import("../../query/server/server.ts");
   const client = new Client(parseClientOptions(flags), "Query failed");
   const quiet = flags.isEnabled("quiet");
+  noteDefaultRange(flags);
   const parts = splitIntoParts(
     { ...withDefaultTimeRange(userQuery), limit: Number.POSITIVE_INFINITY },
     plan,

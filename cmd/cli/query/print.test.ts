@@ -211,7 +211,7 @@ test("--output jsonl prints one object per line for every command", async () => 
     assertJsonl(["instant-query", "3"], scalar, '{"timestamp":1795416945,"value":"3"}'),
     assertJsonl(["fmt"], {}, '{"query":"{a=\\"b\\"} |= \\"c\\""}'),
     assertJsonl(
-      ["delete", "create", "{}"],
+      ["delete", "create", "{}", "--since", "1h"],
       undefined,
       '{"query":"{}","status":"created"}',
       /^Deleting from \S+Z to \S+Z\n$/,

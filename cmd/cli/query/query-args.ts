@@ -8,9 +8,10 @@ import {
   CLIENT_ENVIRONMENT,
   REPEATABLE_CLIENT_FLAGS,
 } from "../../client/client-flags.ts";
-import type { UserQuery } from "../../query/user-query.ts";
+import { isMetric, type UserQuery } from "../../query/user-query.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
+import { isStdoutTerminal } from "../../terminal/output.ts";
 import { parseDuration, parseTime, parseTimeRangeFlags } from "../../terminal/time-flags.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
 import { PARTS_ARGS } from "./parallel-download.ts";
@@ -21,6 +22,9 @@ import {
   STORE_ARGS,
   TIME_RANGE_ARGS,
 } from "./query-flags.ts";
+
+/** The number of lines that a terminal or a tail gets unless --limit is given. */
+export const SCREEN_LINES = 30;
 
 export const QUERY_ARGS: ArgsDef = {
   query: {
@@ -39,9 +43,7 @@ export const QUERY_ARGS: ArgsDef = {
   limit: {
     type: "string",
     valueHint: "N",
-    description:
-      "Maximum lines to print, 0 for all; files and standard input are unlimited unless set",
-    default: "30",
+    description: `Maximum lines to print, 0 for all. By default all, but ${SCREEN_LINES} on a terminal, unless files are searched`,
   },
   batch: {
     type: "string",
@@ -112,7 +114,8 @@ export const QUERY_ARGS: ArgsDef = {
   analyze: { type: "boolean", description: "Run the query and print its plan with measurements" },
   "fail-on-match": {
     type: "boolean",
-    description: "Exit code 1 when a line or sample was found, 3 when something failed",
+    description:
+      "Exit code 1 when a line or sample was found, 3 when something failed or the query could not have matched",
   },
   strict: {
     type: "boolean",
@@ -124,8 +127,7 @@ export const QUERY_ARGS: ArgsDef = {
   },
   "fail-on-empty": {
     type: "boolean",
-    description:
-      "Exit code 1 when nothing was found, 3 when something failed. With --fail-on-match: 3 when the query could not have matched",
+    description: "Exit code 1 when nothing was found, 3 when something failed",
   },
 };
 
@@ -159,10 +161,13 @@ export function buildUserQuery(
   const isForward = flags.isEnabled("forward");
   const isBackward = flags.isEnabled("backward");
   if (isForward && isBackward) throw new UsageError("use either --forward or --backward, not both");
-  // Like logcli on stdin, a file search is unlimited unless --limit is given.
   const isFollowed = flags.isEnabled("tail") || flags.isEnabled("follow");
-  const isUnlimited = isFileSearch && !isFollowed && !flags.wasPassed("limit");
-  const limit = isUnlimited ? 0 : flags.integer("limit");
+  const isInstant = instant || flags.wasPassed("now");
+  // An instant or metric query has no pages, and is sent with logcli's limit.
+  const printsAll = isFollowed
+    ? flags.wasPassed("from") || flags.wasPassed("since")
+    : isFileSearch || !(isStdoutTerminal() || isInstant || isMetric(expandAngleSelectors(text)));
+  const limit = flags.integer("limit") ?? (printsAll ? 0 : SCREEN_LINES);
   return {
     text:
       flags.isEnabled("fixed-strings") || flags.isEnabled("extended-regexp")
@@ -174,12 +179,13 @@ export function buildUserQuery(
     step: step === undefined ? undefined : parseDuration("step", step),
     interval: interval === undefined ? 0n : parseDuration("interval", interval),
     batch: flags.integer("batch", 1) ?? 1000,
-    limit: limit === 0 || limit === undefined ? Number.POSITIVE_INFINITY : limit,
+    limit: limit === 0 ? Number.POSITIVE_INFINITY : limit,
     direction: isForward || (isFileSearch && !isBackward) ? "forward" : "backward",
     // Without a direction flag, a limit on files keeps the last matches, printed oldest first.
     isLast: isFileSearch && !isForward && !isBackward,
     // JSONL output needs the server to separate structured metadata from stream labels.
     categorize: flags.text("output") === "jsonl",
+    needsStats: flags.isEnabled("stats"),
     around: parseContextFlags(flags),
     explain: parseExplainFlags(flags),
   };

@@ -28,13 +28,13 @@ import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { closedPipe, print } from "../../terminal/output.ts";
 import { logToStderr, warn } from "../../terminal/stderr-log.ts";
-import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
+import { noteDefaultRange, parseTimeRangeFlags } from "../../terminal/time-flags.ts";
 import { toAllStreamsQuery } from "./all-streams.ts";
 import {
   EXIT_GATE_ERROR,
   getExitCode,
-  isStrictGate,
-  reportBlindSpot,
+  isGate,
+  rejectBlindSpot,
   withExitCode,
 } from "./exit-code.ts";
 import { downloadParts, planParts } from "./parallel-download.ts";
@@ -60,10 +60,10 @@ Examples:
   lokits query 'connection refused' /var/log/shop/*.log
   lokits query -s 'level=error (lease OR route)' --since 2h
   dmesg | lokits query -i oom -C 3
-  lokits query '|~ "(?i)fatal"' build/*.log --fail-on-match --fail-on-empty
+  lokits query '|~ "(?i)fatal"' build/*.log --fail-on-match
   lokits query 'sum by (detected_level) (count_over_time({}[1h]))' app.log*
   lokits query '{app="shop"} |= "error"' --since 2h
-  lokits query '{app="shop"} | json | status >= 500' --store file:///srv/loki --limit 0 --output jsonl
+  lokits query '{app="shop"} | json | status >= 500' --store file:///srv/loki --output jsonl
   lokits query 'sum by (app) (rate({cluster="a"}[5m]))' --since 6h --step 5m`,
   },
   args: QUERY_ARGS,
@@ -95,8 +95,11 @@ async function query(rawArgs: readonly string[], { instant = false } = {}): Prom
     isSearch = await usesSearchSyntax(flags, input);
     if (isSearch) return await runSearch(flags, input);
     const warning = getLooksLikeSearchWarning(text, parseGrepFlags(flags));
-    if (warning !== undefined && !flags.isEnabled("quiet")) warn(warning);
-    return await runQuery(flags, input);
+    const failsOnMatch = flags.isEnabled("fail-on-match");
+    if (warning !== undefined && (failsOnMatch || !flags.isEnabled("quiet"))) warn(warning);
+    const code = await runQuery(flags, input);
+    // A search that was taken literally could have missed lines.
+    return code === 0 && failsOnMatch && warning !== undefined ? EXIT_GATE_ERROR : code;
   } catch (error) {
     throw withExitCode(flags, isSearch ? withQuotingHint(error) : withSyntaxHint(error, text));
   }
@@ -172,9 +175,10 @@ async function runQuery(
       instant,
     });
     const looksLikeRegex = getLooksLikeRegexWarning(text, parseGrepFlags(flags)) !== undefined;
-    // A regular expression that was searched literally could have missed lines, so a strict gate
-    // fails.
-    return code === 0 && looksLikeRegex && isStrictGate(flags) ? EXIT_GATE_ERROR : code;
+    // A regular expression that was searched literally could have missed lines.
+    return code === 0 && looksLikeRegex && flags.isEnabled("fail-on-match")
+      ? EXIT_GATE_ERROR
+      : code;
   }
   const remoteSource = hasBucketFlag(flags) ? "bucket" : "server";
   const source = isFileSearch ? "files" : remoteSource;
@@ -199,13 +203,22 @@ async function runQuery(
 }
 
 /** Prints the result, examines an empty one, and returns the exit code. */
-async function queryServerOrBucket(flags: Flags, userQuery: UserQuery): Promise<number> {
-  const patterns = getQueryHighlights(userQuery.text);
-  const options = buildPrinterOptions(flags, { batch: userQuery.batch, patterns });
+async function queryServerOrBucket(flags: Flags, typedQuery: UserQuery): Promise<number> {
+  const patterns = getQueryHighlights(typedQuery.text);
+  const options = buildPrinterOptions(flags, { batch: typedQuery.batch, patterns });
   const printer = new Printer(createOutput(options), options);
   const location = parseRemoteLocation(flags);
   const source = await openRemoteSource(location, { quiet: flags.isEnabled("quiet") });
-  const found = await printer.print(await source.runQuery(userQuery));
+  const userQuery = isGate(flags)
+    ? await (await import("../../query/gate-check.ts")).withGaplessSteps(typedQuery, source)
+    : typedQuery;
+  const response = await source.runQuery(userQuery);
+  const found = await printer.print(response);
+  if (response.kind === "lines" && found >= userQuery.limit && !flags.wasPassed("limit")) {
+    const which = userQuery.direction === "forward" ? "oldest" : "newest";
+    console.error(`These are the ${which} ${found} lines. For more, add --limit N, or 0 for all.`);
+  }
+  if (source.kind === "server" && userQuery.instantTime === undefined) noteDefaultRange(flags);
   // The URLs of follow-up requests are not logged.
   const querySource = source.kind === "server" ? await openRemoteSource(location) : source;
   // With --fail-on-match an empty result is expected and needs no explanation.
@@ -229,10 +242,10 @@ async function queryServerOrBucket(flags: Flags, userQuery: UserQuery): Promise<
   if (found === 0 && flags.isEnabled("fail-on-match") && !printer.hasWarnings) {
     const { findBlindSpot } = await import("../../query/gate-check.ts");
     const blindSpot = await findBlindSpot(userQuery, querySource).catch(({ message }: Error) => ({
-      kind: "empty" as const,
+      kind: "input" as const,
       message: `cannot tell whether the query could have matched: ${message}`,
     }));
-    reportBlindSpot(flags, blindSpot);
+    rejectBlindSpot(flags, blindSpot);
   }
   return getExitCode(flags, { found, isComplete: !printer.hasWarnings });
 }

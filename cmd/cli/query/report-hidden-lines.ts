@@ -2,7 +2,7 @@
 import type { QuerySource, UserQuery } from "../../query/user-query.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { warn } from "../../terminal/stderr-log.ts";
-import { reportBlindSpot } from "./exit-code.ts";
+import { rejectBlindSpot } from "./exit-code.ts";
 
 /** Every JSON encoder escapes quotes and backslashes, and many escape text outside ASCII. */
 export const OFTEN_ESCAPED = /["\\]|[^ -~]/;
@@ -35,12 +35,15 @@ export async function reportHiddenLines(
     source.kind !== "files" && { signal: AbortSignal.timeout(HINT_TIMEOUT_MS) };
   const hidden = await findHiddenLines({ ...userQuery, ...timeout }, source, {
     skipsUnlikely: isCostly && found > 0,
-  }).catch(({ message }: Error) => {
+  }).catch(({ message, status }: Error & { status?: number }) => {
+    if (!decidesGate) return undefined;
+    const reason = `cannot tell whether another spelling would match: ${message}`;
     // Loki rejects some of these queries, although it ran the user's.
-    if (decidesGate) warn(`cannot tell whether another spelling would match: ${message}`);
+    if (status !== 400) throw new Error(reason);
+    warn(reason);
     return undefined;
   });
   if (hidden === undefined) return;
-  if (decidesGate && !hidden.isUnlikely) reportBlindSpot(flags, { kind: "input", ...hidden });
+  if (decidesGate && !hidden.isUnlikely) rejectBlindSpot(flags, { kind: "input", ...hidden });
   else warn(hidden.message);
 }

@@ -18,6 +18,7 @@ import {
   type InputFiles,
   type InputFilesOptions,
   openFiles,
+  wasFullyRead,
 } from "../../query/files/input-files.ts";
 import {
   describeGuessedTimes,
@@ -37,7 +38,7 @@ import {
   createQueryCounter,
   printCounts,
 } from "./counts.ts";
-import { EXIT_GATE_ERROR, getExitCode, isStrictGate, reportBlindSpot } from "./exit-code.ts";
+import { EXIT_GATE_ERROR, getExitCode, rejectBlindSpot } from "./exit-code.ts";
 import { createOutput, Printer } from "./print.ts";
 import {
   buildPrinterOptions,
@@ -159,19 +160,22 @@ export async function searchFiles(
       if (uncheckedReason !== undefined) throw new Error(uncheckedReason);
       // An empty result passes a CI job, so check whether the query could have missed lines.
       const { findFileBlindSpot } = await import("../../query/files/file-gate-check.ts");
-      reportBlindSpot(
+      rejectBlindSpot(
         flags,
         await findFileBlindSpot(userQuery, files, { zone, isTextSearch: isPlainText }),
       );
       // The text is absent, but a sign-in page or an API's error may have come in place of the log.
       const notUnderstood = files.inputs.flatMap(({ formatWarning }) => formatWarning ?? []);
       notUnderstood.filter((warning) => !formatWarnings.includes(warning)).forEach(warn);
-      const isDoubtful = regexWarning !== undefined || notUnderstood.length > 0;
-      if (files.hasSkippedBinaries || (isDoubtful && isStrictGate(flags))) return EXIT_GATE_ERROR;
+      if (files.hasSkippedBinaries || regexWarning !== undefined || notUnderstood.length > 0)
+        return EXIT_GATE_ERROR;
     }
+    const wasMisread =
+      formatWarnings.length > 0 ||
+      (files.inputs.some(({ hasDoubtfulRows }) => hasDoubtfulRows) && !readsOnlyText(userQuery));
     return getExitCode(flags, {
       found,
-      isComplete: isComplete && wasFullyRead(files) && formatWarnings.length === 0,
+      isComplete: isComplete && wasFullyRead(files) && !wasMisread,
       hasUnreadableFile: files.unreadableNamedCount > 0,
     });
   };
@@ -331,19 +335,23 @@ async function anyMayHaveColours({ inputs }: InputFiles): Promise<boolean> {
   return false;
 }
 
-function wasFullyRead({ inputs, unreadableNamedCount, skipped }: InputFiles): boolean {
-  return unreadableNamedCount + skipped === 0 && inputs.every(({ isDamaged }) => !isDamaged);
+/** Any text can be searched for text, but only a log has times, levels and fields. */
+function listFormatWarnings(userQuery: UserQuery, { inputs }: InputFiles): string[] {
+  return inputs.flatMap(({ name, formatWarning, isBinary, hasInvalidUtf8 }) => {
+    if (formatWarning !== undefined && (isBinary || !readsOnlyText(userQuery)))
+      return formatWarning;
+    return hasInvalidUtf8 && /[^\0-\x7f]/.test(userQuery.text)
+      ? `${name} is not UTF-8, so the query's non-ASCII characters may not match: convert it with iconv`
+      : [];
+  });
 }
 
-/** Any text can be searched for text, but only a log has times, levels and fields. */
-function listFormatWarnings({ text, start, end }: UserQuery, { inputs }: InputFiles): string[] {
-  const readsOnlyText = () =>
+function readsOnlyText({ text, start, end }: UserQuery): boolean {
+  return (
     (start ?? end) === undefined &&
     !text.includes(DETECTED_LEVEL) &&
     collectLogExprs(parseQuery(text)).every(({ stages }) =>
       stages.every(({ kind }) => kind === "line-filter"),
-    );
-  return inputs.flatMap(({ formatWarning, isBinary }) =>
-    formatWarning !== undefined && (isBinary || !readsOnlyText()) ? formatWarning : [],
+    )
   );
 }

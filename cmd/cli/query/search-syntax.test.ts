@@ -61,7 +61,7 @@ test("query and tail take a search for the default server without a flag", () =>
   }));
 
 test("a gate notices a misspelt field in a search", async () => {
-  const gate = ["query", "--fail-on-match", "--fail-on-empty", "-s"];
+  const gate = ["query", "--fail-on-match", "-s"];
   assert.equal((await lokits([...gate, "user=bob"], { stdin: "user=ann\n" })).code, 0);
   assert.equal((await lokits([...gate, "took>5"], { stdin: "user=ann\n" })).code, 3);
   assert.equal((await lokits([...gate, "usr=bob"], { stdin: "user=ann\n" })).code, 3);
@@ -86,9 +86,9 @@ test("--output csv prints lines and samples, and disarms formulas", async () => 
   assert.equal(samples.stdout, "time,user,value\n2024-05-14T09:31:00.000Z,'=1+1,1\n");
 });
 
-test("text that hides its own line gets a hint, and stops a strict gate", async () => {
+test("text that hides its own line gets a hint, and stops a gate", async () => {
   const stdin = 'exited with code -1\n{"msg":"\\uacb0\\uc81c","tags":["eu"]}\n';
-  const gate = ["query", "--fail-on-match", "--fail-on-empty"];
+  const gate = ["query", "--fail-on-match"];
   for (const args of [["-s", "code -1"], ["결제"]]) {
     const { stderr } = await lokits(["query", ...args], { stdin });
     assert.match(stderr, new RegExp(`^warning: .*This search .*: "${args.at(-1)}"$`, "m"));

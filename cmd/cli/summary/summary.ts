@@ -15,7 +15,7 @@ import {
 } from "../../client/client-flags.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { InputFile } from "../../query/files/input-file.ts";
-import { openFiles } from "../../query/files/input-files.ts";
+import { type InputFiles, openFiles, wasFullyRead } from "../../query/files/input-files.ts";
 import {
   describeGuessedTimes,
   describeMissingTimes,
@@ -157,9 +157,9 @@ async function run(flags: Flags): Promise<number> {
     warn(text);
     notes.push(text);
   };
-  let isIncomplete = false;
+  const opened: InputFiles[] = [];
   const open = async (patterns: readonly string[]): Promise<readonly InputFile[]> => {
-    const { inputs, unreadableNamedCount } = await openFiles(patterns, {
+    const files = await openFiles(patterns, {
       labels: [],
       zone: zone.name,
       layout: flags.text("time-format"),
@@ -170,8 +170,8 @@ async function run(flags: Flags): Promise<number> {
       onReadError: addNote,
       onNote: warn,
     });
-    isIncomplete ||= unreadableNamedCount > 0;
-    return inputs;
+    opened.push(files);
+    return files.inputs;
   };
   const inputFiles = query === undefined ? await open(flags.positionals) : [];
   const remote =
@@ -208,8 +208,8 @@ async function run(flags: Flags): Promise<number> {
     isZoneGiven: flags.wasPassed("timezone") || !hasWindow,
   }).forEach(warn);
   inputFiles.flatMap(({ formatWarning }) => formatWarning ?? []).forEach(addNote);
-  const lacksRecords = inputFiles.some(({ isSplit, isDamaged }) => isSplit && isDamaged);
-  const status = summary.status === "clean" && lacksRecords ? "unknown" : summary.status;
+  const isDamaged = inputFiles.some(({ isDamaged }) => isDamaged);
+  const status = summary.status === "clean" && isDamaged ? "unknown" : summary.status;
   const omittedNotes = notes.splice(MAX_NOTES);
   if (omittedNotes.length > 0) notes.push(`and ${omittedNotes.length} more, on stderr`);
   const width = Math.max(80, process.stdout.columns ?? PIPED_WIDTH);
@@ -221,7 +221,7 @@ async function run(flags: Flags): Promise<number> {
       { top, zone, width, height, colour: wantsColour() },
     ),
   );
-  return isIncomplete || inputFiles.some(({ isDamaged }) => isDamaged) ? 1 : 0;
+  return opened.every(wasFullyRead) ? 0 : 1;
 }
 
 /** Returns undefined if the input is files or standard input. */

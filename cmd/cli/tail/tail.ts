@@ -22,6 +22,7 @@ import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import { type Flags, parseFlags, rejectExtraArgs, UsageError } from "../../terminal/flags.ts";
 import { logToStderr, warn } from "../../terminal/stderr-log.ts";
 import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
+import { SCREEN_LINES } from "../query/query-args.ts";
 import {
   LINE_FORMAT_ARGS,
   parseRemoteLocation,
@@ -46,8 +47,7 @@ const args: ArgsDef = {
   limit: {
     type: "string",
     valueHint: "N",
-    description: "Number of earlier lines to print first",
-    default: "30",
+    description: `Number of earlier lines to print first: ${SCREEN_LINES}, or all with --since or --from`,
   },
   since: {
     type: "string",
@@ -112,12 +112,16 @@ export async function follow(flags: Flags, query: string): Promise<number> {
   const printer = new TailPrinter(flags);
   const params = {
     query: expandAngleSelectors(query),
-    limit: flags.text("limit")!,
+    limit: String(flags.integer("limit") || SCREEN_LINES),
     delay_for: flags.text("delay-for")!,
   };
   const stop = new AbortController();
   onStop(["SIGINT"], () => stop.abort());
   const client = new Client(parseClientOptions(flags));
+  // A tail replays only a few lines, so the others of a requested range must be queried.
+  const printsWholeRange = flags.wasPassed("limit")
+    ? flags.integer("limit") === 0
+    : flags.wasPassed("from") || flags.wasPassed("since");
   let hasConnected = false;
   // Each iteration is one connection. A frame or a successful catch-up resets the count of
   // failures.
@@ -127,7 +131,8 @@ export async function follow(flags: Flags, query: string): Promise<number> {
     const closed = await receiveFrames(client, target, {
       signal: stop.signal,
       onOpen: async () => {
-        if (hasConnected && (await catchUp(client, params.query, printer))) failures = 0;
+        const hasGap = hasConnected || printsWholeRange;
+        if (hasGap && (await catchUp(client, params.query, printer))) failures = 0;
       },
       onFrame: async (text) => {
         failures = 0;

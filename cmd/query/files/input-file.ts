@@ -74,6 +74,8 @@ export class InputFile implements FileStream {
   readonly timestampers: LineTimestamper[];
   /** Whether the file turned out to be truncated or corrupt. */
   isDamaged = false;
+  /** Whether a CSV row had a stray quote, so that its cells may be wrong. */
+  hasDoubtfulRows = false;
   /** The end of the file's text, saved by `done` for `tail`. */
   #lastBytes: Uint8Array | undefined;
   #timestamperState: TimestamperState | undefined;
@@ -199,6 +201,7 @@ export class InputFile implements FileStream {
     if (this.#file.size === undefined && reader.timestamper !== this.timestampers[0]) return;
     const faults = reader.listWarnings();
     this.isDamaged ||= faults.length > 0;
+    this.hasDoubtfulRows ||= reader.quoteWarning !== undefined;
     for (const fault of faults.concat(reader.quoteWarning ?? [])) {
       if (!this.#reportedErrors.has(fault)) this.#options.onReadError(fault);
       this.#reportedErrors.add(fault);

@@ -126,6 +126,11 @@ export async function openFiles(
   return { ...files, hidden, skipped: files.skipped + denied.length };
 }
 
+/** False if a file could not be opened or turned out to be damaged. Call it after reading. */
+export function wasFullyRead({ inputs, unreadableNamedCount, skipped }: InputFiles): boolean {
+  return unreadableNamedCount + skipped === 0 && inputs.every(({ isDamaged }) => !isDamaged);
+}
+
 /** A log file and the path through which it was opened. */
 export interface NamedLog {
   readonly file: LogFile;

@@ -7,7 +7,6 @@ import type { Labels } from "../../../core/model/labels.ts";
 import { type Client, withParams } from "../../client/client.ts";
 import { parseResponseLabels } from "../../client/query-result.ts";
 import type { OutputEntry } from "../../terminal/output.ts";
-import { logToStderr } from "../../terminal/stderr-log.ts";
 
 const MAX_CACHED_LABEL_SETS = 10_000;
 const PATH = "/loki/api/v1/query_range";
@@ -34,12 +33,12 @@ export async function openLineStream(
   quiet: boolean,
   init: RequestInit,
 ): Promise<Response | undefined> {
-  const path = withParams(PATH, new URLSearchParams([...params, ["stream", "true"]]));
-  const response = await client.send(path, init);
+  const streamParams = new URLSearchParams([...params, ["stream", "true"]]);
+  const response = await client.send(withParams(PATH, streamParams), init);
   const isNdjson =
     response.headers.get("content-type")?.startsWith("application/x-ndjson") === true;
   if (isNdjson) {
-    if (!quiet) logToStderr(client.baseUrl + path);
+    if (!quiet) client.logRequest(PATH, streamParams);
     return response;
   }
   await response.body?.cancel();

@@ -5,7 +5,7 @@
 
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { isExtensionStage } from "../../../core/logql/stages/reorder.ts";
-import { Client, type ClientOptions } from "../../client/client.ts";
+import { Client, type ClientOptions, ResponseError } from "../../client/client.ts";
 import { parseQueryResult } from "../../client/query-result.ts";
 import { defaultToLastHour } from "../../terminal/time-flags.ts";
 import type { QueryResponse, UserQuery } from "../user-query.ts";
@@ -52,11 +52,8 @@ async function queryServer(
   if (!isLogQuery || userQuery.instantTime !== undefined)
     return await queryOnce(client, query, quiet);
   const isParsable = tryParseQuery(userQuery.text) !== undefined;
-  const { around, limit } = query;
-  // Context lines and unlimited queries try streaming first, so they cannot start with a trial
-  // page.
-  if (isParsable || around !== undefined || !Number.isFinite(limit))
-    return await fetchLines(client, query, { quiet });
+  // Context lines need streaming, so they cannot start with a trial page.
+  if (isParsable || query.around !== undefined) return await fetchLines(client, query, { quiet });
   const firstPage = await fetchPage(client, query, { quiet });
   if (parseQueryResult(firstPage).kind !== "streams") return toQueryResponse(firstPage, query);
   const diagnostics = new ServerDiagnostics();
@@ -95,23 +92,23 @@ async function tryOpenStream(
   const expr = tryParseQuery(userQuery.text);
   const needsWholeResult = expr?.kind === "log" && expr.stages.some(isExtensionStage);
   const requiresStreaming = around !== undefined || needsWholeResult;
-  if (!requiresStreaming && Number.isFinite(limit)) return undefined;
+  if (!requiresStreaming && (Number.isFinite(limit) || userQuery.needsStats)) return undefined;
   const params = buildLogQueryParams(userQuery);
   params.set("limit", Number.isFinite(limit) ? String(limit) : "0");
   for (const [name, count] of Object.entries(around ?? {})) params.set(name, String(count));
-  try {
-    const stream = await openLineStream(client, params, quiet, buildLogRequestInit(userQuery));
-    if (stream === undefined && requiresStreaming) {
-      throw new Error(
-        "this requires streaming responses, which the server does not support; use a lokits server",
-      );
-    }
-    return stream;
-  } catch (error) {
-    if (requiresStreaming) throw error;
-    // Loki rejects a query without a limit. Any other error will recur on the first page.
-    return undefined;
-  }
+  const stream = await openLineStream(client, params, quiet, buildLogRequestInit(userQuery)).catch(
+    (error) => {
+      // Loki rejects a query without a limit, and must be asked page by page.
+      const wantsLimit = error instanceof ResponseError && error.body.includes("limit must be");
+      if (!wantsLimit) throw error;
+      return undefined;
+    },
+  );
+  if (stream === undefined && requiresStreaming)
+    throw new Error(
+      "this requires streaming responses, which the server does not support; use a lokits server",
+    );
+  return stream;
 }
 
 async function explainQuery(
