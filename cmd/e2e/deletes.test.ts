@@ -75,7 +75,7 @@ test("a delete request hides lines from server and store queries until it is can
   });
 });
 
-test("an unreadable delete request causes a query warning, or an error in strict mode", async () => {
+test("an unreadable delete request fails a query, or causes a warning with strict=false", async () => {
   await inFolder(async (cwd) => {
     await writeFile(join(cwd, "loki.yaml"), CONFIG);
     const first = await startServer(["-config.file=loki.yaml"], { cwd });
@@ -110,7 +110,7 @@ test("an unreadable delete request causes a query warning, or an error in strict
     ] as const) {
       assert.notEqual(body, intact);
       await writeFile(file, body);
-      const { status, text } = await restartAndQuery();
+      const { status, text } = await restartAndQuery("&strict=false");
       const { warnings } = JSON.parse(text) as { warnings?: string[] };
       assert.equal(status, 200);
       assert.match(
@@ -119,9 +119,9 @@ test("an unreadable delete request causes a query warning, or an error in strict
       );
       assert.ok(String(warnings).includes(expectedReason), String(warnings));
     }
-    assert.equal((await restartAndQuery("&strict=true")).status, 500);
+    assert.equal((await restartAndQuery()).status, 500);
     await writeFile(file, intact);
-    const afterRepair = await restartAndQuery("&strict=true");
+    const afterRepair = await restartAndQuery();
     assert.deepEqual(JSON.parse(afterRepair.text).data.result, []);
   });
 });

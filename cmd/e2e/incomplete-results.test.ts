@@ -59,15 +59,16 @@ test(
         ["-e", "stderr", "-p", folder, "-c", "nginx.conf"],
         async () => {
           const query = `http://${address}/loki/api/v1/query?query=${encodeURIComponent(countLines(".+"))}`;
-          const response = await eventually(() => fetch(query));
+          const partial = { "X-Lokits-Strict": "false" };
+          const response = await eventually(() => fetch(query, { headers: partial }));
           assert.equal(response.status, 200);
           assert.match(response.headers.get("X-Lokits-Warnings")!, /^60; chunk /);
           assert.equal(
             ((await response.json()) as { warnings: string[] }).warnings.length,
             LOST_STREAMS,
           );
-          for (const header of ["X-Lokits-Strict", "FromAlert"])
-            assert.equal((await fetch(query, { headers: { [header]: "true" } })).status, 500);
+          for (const headers of [{}, { ...partial, FromAlert: "true" }])
+            assert.equal((await fetch(query, { headers })).status, 500);
         },
       );
     }),
@@ -94,7 +95,7 @@ test(
       await assert.rejects(query('{app="lost"}'), /status code/);
       await assert.rejects(query(countLines(".+"), "instant"), /status code/);
       // After a 500 the client tries another route of Grafana, and reports only that route's error.
-      assert.equal(errors.filter((text) => text.includes("could not be read")).length, 2);
+      assert.equal(errors.filter((text) => text.includes("the result is incomplete")).length, 2);
     }),
 );
 

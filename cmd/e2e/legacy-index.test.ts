@@ -35,6 +35,7 @@ test("a past boltdb period is logged once, and queries that reach it get a warni
     const legacyRange = new URLSearchParams({
       start: "2023-12-01T00:00:00Z",
       end: "2023-12-02T00:00:00Z",
+      strict: "false",
     });
     const labels = await fetch(`${server.url}/loki/api/v1/labels?${legacyRange}`);
     assert.match(labels.headers.get("X-Lokits-Warnings") ?? "", new RegExp(text));
@@ -103,6 +104,7 @@ test("a rebuild from chunks recovers the lines of a legacy index", async () => {
       const server = await startServer([config], { cwd });
       const query = new URLSearchParams({ query: '{app="a"}', start: "2023-06-01T00:00:00Z" });
       query.set("end", "2023-06-02T00:00:00Z");
+      query.set("strict", "false");
       const response = await fetch(`${server.url}/loki/api/v1/query_range?${query}`);
       assert.match(await response.text(), /"old"/);
       const warnings = response.headers.get("X-Lokits-Warnings") ?? "";

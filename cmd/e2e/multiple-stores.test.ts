@@ -145,19 +145,19 @@ test("queries span filesystem and S3 periods, cache remote index files and repor
     const chunk = (await listS3Keys()).find((key) => key.startsWith("fake/"))!;
     await objects.put(chunk, (await objects.get(chunk))!.slice(0, 40));
     server = await startServer(args, { cwd });
-    const response = await queryLines(server);
+    const response = await queryLines(server, "&strict=false");
     assert.equal(response.status, 200);
     // The header starts with the number of warnings.
     assert.ok(response.headers.get("X-Lokits-Warnings")?.startsWith(`1; chunk ${chunk}: `));
     assert.ok((await response.text()).includes("before"));
-    const strict = await queryLines(server, "&strict=true");
+    const strict = await queryLines(server);
     assert.equal(strict.status, 500);
     assert.ok((await strict.text()).includes(chunk));
     await server.stop();
     const partial = await lokits([...query, ...all], { cwd });
-    assert.deepEqual([partial.stdout, partial.code], ["before\n", 0]);
+    assert.deepEqual([partial.stdout, partial.code], ["before\n", 1]);
     assert.ok(partial.stderr.includes(`warning: chunk ${chunk}`), partial.stderr);
-    assert.equal((await lokits([...query, ...all, "--strict"], { cwd })).code, 1);
+    assert.equal((await lokits([...query, ...all, "--no-strict"], { cwd })).code, 0);
   });
   await s3.close();
 });

@@ -41,7 +41,11 @@ async function withMockS3Server(
 }
 
 async function queryApp(server: RunningServer, app: string): Promise<QueryOutcome> {
-  const query = new URLSearchParams({ query: `{app="${app}"}`, direction: "forward" });
+  const query = new URLSearchParams({
+    query: `{app="${app}"}`,
+    direction: "forward",
+    strict: "false",
+  });
   const response = await fetch(`${server.url}/loki/api/v1/query_range?${query}`);
   if (response.status !== 200) {
     return { status: response.status, lines: [], warnings: [await response.text()] };
@@ -132,14 +136,12 @@ for (const [symptom, { begin, end }] of Object.entries(OUTAGES)) {
   });
 }
 
-test("while the bucket is unavailable from the start, queries warn and strict ones fail", async () => {
+test("while the bucket is unavailable from the start, queries fail unless they accept a part", async () => {
   const run = async (server: RunningServer, s3: MockS3) => {
     await push(server, "fresh", "one");
     const first = await queryApp(server, "fresh");
     assert.deepEqual([first.status, first.lines], [200, ["one"]]);
-    const strict = await fetch(
-      `${server.url}/loki/api/v1/query_range?query={app="fresh"}&strict=true`,
-    );
+    const strict = await fetch(`${server.url}/loki/api/v1/query_range?query={app="fresh"}`);
     assert.ok(strict.status >= 500, String(strict.status));
     assert.match(first.warnings.join(), /the object store has been unreachable since 20.*Z: /);
     s3.fault = () => undefined;

@@ -29,11 +29,12 @@ function generateLines(firstRow: number, count: number): [bigint, string][] {
   });
 }
 
-async function getPatterns(url: string, app: string, stepSeconds: string) {
+async function getPatterns(url: string, app: string, stepSeconds: string, strict = "true") {
   const search = new URLSearchParams({
     query: `{app="${app}"}`,
     start: `${START_SECONDS}`,
     step: stepSeconds,
+    strict,
   });
   const response = await fetch(`${url}/loki/api/v1/patterns?${search}`);
   return (await response.json()) as { data: Pattern[]; warnings?: string[] };
@@ -71,7 +72,7 @@ test("if a limit forbids reading stored lines, detected patterns come with a war
   await using cluster = await inProcessCluster(["all"], SETTINGS);
   const url = await cluster.start("all", { limits_config: { max_query_bytes_read: "1KB" } });
   await pushLines(url, { app: "small" }, generateLines(0, 300));
-  const { data, warnings = [] } = await getPatterns(url, "small", "60");
+  const { data, warnings = [] } = await getPatterns(url, "small", "60", "false");
   assert.deepEqual(data.map(countLines), [225, 75]);
   assert.match(warnings.join(), /patterns of stored lines are missing: .*too many bytes/);
 });

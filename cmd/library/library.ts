@@ -32,14 +32,17 @@ import type { Line, Series, Time, WindowOptions } from "./types.d.ts";
 
 export async function openBucket(
   address: string,
-  { tenant, configFile, onWarning }: Api.BucketOptions = {},
+  { tenant, configFile, onWarning, strict }: Api.BucketOptions = {},
 ): Promise<Api.Logs> {
-  const { runQuery } = await openRemoteSource({
-    kind: "bucket",
-    store: toText(address),
-    config: toText(configFile),
-    tenant: toText(tenant),
-  });
+  const { runQuery } = await openRemoteSource(
+    {
+      kind: "bucket",
+      store: toText(address),
+      config: toText(configFile),
+      tenant: toText(tenant),
+    },
+    { isStrict: strict !== false },
+  );
   return createLogs((query) => runQuery(toRemoteQuery(query)), onWarning);
 }
 
@@ -56,8 +59,10 @@ export function openServer(url: string, options: Api.ServerOptions = {}): Api.Lo
       Object.entries(headers).map(([name, value]) => [name.trim(), String(value).trim()]),
     ),
   };
+  const isStrict = options.strict !== false;
   return createLogs(
-    async (query) => (await openRemoteSource(location)).runQuery(toRemoteQuery(query)),
+    async (query) =>
+      (await openRemoteSource(location, { isStrict })).runQuery(toRemoteQuery(query)),
     onWarning,
   );
 }
@@ -76,7 +81,6 @@ export function openFiles(
     layout: timeFormat,
     isMultiline: multiline === true,
     isPlain: plain === true,
-    onReadError: onWarning,
     onDisorder: onWarning,
     onNote: () => {},
   };
@@ -85,12 +89,39 @@ export function openFiles(
     const text = search === undefined ? request.text : translateForFiles(search);
     const { readMode, adapt } = planFileSearch({ ...request, text });
     // Reopen the files for each query, because they may have grown or been rotated.
-    const files = await openPlainFiles(names, { ...readOptions, ...readMode });
+    const readErrors: string[] = [];
+    const onReadError = (text: string) => {
+      onWarning(text);
+      readErrors.push(text);
+    };
+    const files = await openPlainFiles(names, { ...readOptions, ...readMode, onReadError });
     for (const { formatWarning } of files.inputs)
       if (formatWarning !== undefined && !readMode.isTextSearch) onWarning(formatWarning);
-    return await queryInputFiles(adapt(files), files, { ...readOptions, numbered: false });
+    const response = await queryInputFiles(adapt(files), files, {
+      ...readOptions,
+      numbered: false,
+    });
+    if (options.strict === false) return response;
+    return checkAtEnd(response, () => {
+      if (files.unreadableNamedCount > 0 || files.inputs.some(({ isDamaged }) => isDamaged))
+        throw new Error(`the result is incomplete: ${readErrors.join("; ")}`);
+    });
   };
   return createLogs(runQuery, onWarning);
+}
+
+/** Calls `check` once the whole result has been read. */
+function checkAtEnd(response: QueryResponse, check: () => void): QueryResponse {
+  if (response.kind !== "lines") {
+    check();
+    return response;
+  }
+  const { lines } = response;
+  async function* readAndCheck() {
+    yield* lines;
+    check();
+  }
+  return { ...response, lines: readAndCheck() };
 }
 
 /** As in `lokits query`, words after a selector are a search, and other text is literal. */

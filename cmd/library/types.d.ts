@@ -79,9 +79,11 @@ export interface SeriesOptions extends WindowOptions {
 
 export interface CommonOptions {
   /**
-   * Called when a result is incomplete, for example because an object is damaged. By default
-   * warnings go to stderr.
+   * An incomplete result is an error, for example if an object is damaged. With `false`, the
+   * readable part is returned, and the cause goes to `onWarning`.
    */
+  readonly strict?: boolean;
+  /** Receives the warnings of a result. By default they go to stderr. */
   readonly onWarning?: (text: string) => void;
 }
 

@@ -53,7 +53,8 @@ export async function translateForRemote(
 ): Promise<string> {
   let source: RemoteSource | undefined;
   const listLabelNames = async (matchers: readonly Matcher[]) => {
-    source ??= await openRemoteSource(location);
+    // The query that follows reads the same streams, and reports what is unreadable.
+    source ??= await openRemoteSource(location, { isStrict: false });
     const params = await buildWindowParams(source, window);
     params.set("query", printMatchers(matchers));
     return getListField<string>(await source.get("/loki/api/v1/labels", params, signal), "data");

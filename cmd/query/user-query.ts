@@ -7,6 +7,7 @@ import type { SearchInput } from "../../core/logql/search/input.ts";
 import type { Expr } from "../../core/logql/syntax/ast.ts";
 import { parseQuery } from "../../core/logql/syntax/parse.ts";
 import type { QueryResult } from "../../core/model/result.ts";
+import { throwIfIncomplete } from "../../core/model/warnings.ts";
 import type { ContextSize, Explanation, QueryStats } from "../../core/ports/query-service.ts";
 import { encodeQueryStats } from "../../core/server/http/stats-json.ts";
 import type { QueryStatsJson } from "../client/query-result.ts";
@@ -155,6 +156,23 @@ export function createDiagnostics(
 ): Diagnostics {
   // The 0 is the number of returned entries, which --stats does not print.
   return { warnings, stats: () => [JSON.parse(encodeQueryStats(stats(), 0)) as QueryStatsJson] };
+}
+
+/** Makes an incomplete result an error. For lines, it comes before the first batch after a gap. */
+export function requireComplete(response: QueryResponse): QueryResponse {
+  const { diagnostics } = response;
+  if (response.kind !== "lines") {
+    throwIfIncomplete(diagnostics.warnings);
+    return response;
+  }
+  async function* checkBatches(batches: AsyncIterable<readonly OutputEntry[]>) {
+    for await (const batch of batches) {
+      throwIfIncomplete(diagnostics.warnings);
+      yield batch;
+    }
+    throwIfIncomplete(diagnostics.warnings);
+  }
+  return { kind: "lines", lines: checkBatches(response.lines), diagnostics };
 }
 
 export function isMetric(text: string): boolean {

@@ -22,7 +22,7 @@ export interface Flags {
   list(name: string): readonly string[];
   /**
    * Returns the value of a boolean flag, falling back to its environment variable and then to
-   * false.
+   * its default.
    */
   isEnabled(name: string): boolean;
   /**
@@ -62,7 +62,8 @@ export function parseFlags(
     list: (name) => (repeatable.includes(name) ? (lists.get(name) ?? []) : []),
     isEnabled: (name) => {
       const value = values.get(name);
-      return typeof value === "boolean" ? value : readBooleanVariable(environment[name]);
+      if (typeof value === "boolean") return value;
+      return readBooleanVariable(environment[name]) || args[name]?.default === true;
     },
     wasPassed: (name) => values.has(name),
     integer: (name, min = 0) => {

@@ -2,6 +2,7 @@
  * The statistics of one query: what it read and how long that took. Sources update them as they
  * work, and they become the `stats` block of the response.
  */
+import { findAffectedRange, parseWarning, withAffectedRange } from "./warnings.ts";
 export interface ScanStats {
   /** The number of streams scanned, for `explain`. */
   streams: number;
@@ -48,12 +49,21 @@ export interface ScanStats {
 /** Warnings beyond this number are replaced by one summary. */
 const MAX_WARNINGS = 1000;
 
-/** Records a warning about skipped data, deduplicated and bounded in number. */
+/**
+ * Records a warning about skipped data. Their number is bounded, and those with the same cause
+ * become one that covers all their time ranges.
+ */
 export function addWarning(stats: Pick<ScanStats, "warnings"> | undefined, text: string): void {
   if (stats === undefined) return;
   const { warnings } = stats;
-  if (warnings.length > MAX_WARNINGS || warnings.includes(text)) return;
-  warnings.push(warnings.length < MAX_WARNINGS ? text : "more objects could not be read");
+  if (warnings.length > MAX_WARNINGS) return;
+  const { cause } = parseWarning(text);
+  const index = warnings.findIndex(
+    (other) => other.startsWith(cause) && parseWarning(other).cause === cause,
+  );
+  if (index >= 0)
+    warnings[index] = withAffectedRange(cause, findAffectedRange([warnings[index]!, text]));
+  else warnings.push(warnings.length < MAX_WARNINGS ? text : "more objects could not be read");
 }
 
 /** Records why the lines of some chunks had to be read despite the index. */

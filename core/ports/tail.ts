@@ -12,6 +12,8 @@ export interface TailRequest {
   readonly limit: number;
   /** How long live entries are held back before they are sent. */
   readonly delayMs: number;
+  /** Otherwise the tail fails if some of the past entries cannot be read. */
+  readonly acceptsIncomplete?: true;
 }
 
 /** The incoming lines that a subscriber wants. */

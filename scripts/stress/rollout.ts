@@ -126,7 +126,6 @@ class Operator {
       route: (kind) => this.#route(kind),
       linesPerStream: 1,
       readPauseMs: 700,
-      isStrict: true,
       lateMs: LATE_MS,
     });
   }

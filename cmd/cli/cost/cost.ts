@@ -6,8 +6,8 @@ import { ResponseError } from "../../client/client.ts";
 import { CLIENT_ARGS, GLOBAL_ARGS } from "../../client/client-flags.ts";
 import { getListField } from "../../client/response.ts";
 import { print } from "../../terminal/output.ts";
-import { openApi, parseApiFlags, printWarnings } from "../logcli/loki-api.ts";
-import { hasBucketFlag, STORE_ARGS, TIME_RANGE_ARGS } from "../query/query-flags.ts";
+import { openApi, parseApiFlags } from "../logcli/loki-api.ts";
+import { hasBucketFlag, STORE_ARGS, STRICT_ARG, TIME_RANGE_ARGS } from "../query/query-flags.ts";
 import { renderJsonLines, renderText } from "./render.ts";
 
 const args: ArgsDef = {
@@ -27,6 +27,7 @@ const args: ArgsDef = {
   ...TIME_RANGE_ARGS,
   ...STORE_ARGS,
   ...CLIENT_ARGS,
+  strict: STRICT_ARG,
   timezone: GLOBAL_ARGS["timezone"]!,
   quiet: GLOBAL_ARGS["quiet"]!,
 };
@@ -64,11 +65,10 @@ async function cost(rawArgs: readonly string[]): Promise<number> {
   params.set("query", flags.positionals[0] ?? ALL_STREAMS);
   if (process.stderr.isTTY && !flags.isEnabled("quiet")) console.error("Reading the lines…");
   const body = (await get("cost", params)) as { data: CostReport };
-  printWarnings(body);
   await print(
     isJson
       ? renderJsonLines(body.data, queries)
       : renderText(body.data, queries, flags.isEnabled("stages")),
   );
-  return 0;
+  return api.finish();
 }

@@ -8,7 +8,7 @@ import { UsageError } from "../../terminal/flags.ts";
 import { print, wantsColour } from "../../terminal/output.ts";
 import { warn } from "../../terminal/stderr-log.ts";
 import { parseDuration } from "../../terminal/time-flags.ts";
-import { API_ARGS, openApi, parseApiFlags, printWarnings } from "./loki-api.ts";
+import { API_ARGS, openApi, parseApiFlags } from "./loki-api.ts";
 
 const args: ArgsDef = {
   query: { type: "positional", description: "Log query", required: true },
@@ -80,8 +80,7 @@ async function detectedFields(rawArgs: readonly string[]): Promise<number> {
   await print(
     mode === "raw" ? [JSON.stringify(body)] : formatFields(body, field, mode === "jsonl"),
   );
-  printWarnings(body);
-  return 0;
+  return api.finish();
 }
 
 function formatFields(body: unknown, field: string | undefined, isJson: boolean): string[] {

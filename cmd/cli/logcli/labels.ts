@@ -2,7 +2,7 @@
 import { type ArgsDef, defineCommand } from "citty";
 import { getListField } from "../../client/response.ts";
 import { print } from "../../terminal/output.ts";
-import { API_ARGS, openApi, parseApiFlags, printWarnings } from "./loki-api.ts";
+import { API_ARGS, openApi, parseApiFlags } from "./loki-api.ts";
 
 const args: ArgsDef = {
   label: { type: "positional", description: "Print the values of this label", required: false },
@@ -44,6 +44,5 @@ async function labels(rawArgs: readonly string[]): Promise<number> {
   const formatValue = (value: string) =>
     isJson ? JSON.stringify(label === undefined ? { label: value } : { label, value }) : value;
   await print(getListField<string>(body, "data").map(formatValue));
-  printWarnings(body);
-  return 0;
+  return api.finish();
 }

@@ -21,10 +21,12 @@ import {
   UsageError,
 } from "../../terminal/flags.ts";
 import { noteDefaultRange, parseTimeRangeFlags } from "../../terminal/time-flags.ts";
+import { reportIncomplete } from "../query/exit-code.ts";
 import {
   OUTPUT_ARG,
   parseRemoteLocation,
   STORE_ARGS,
+  STRICT_ARG,
   TIME_RANGE_ARGS,
 } from "../query/query-flags.ts";
 import { withSyntaxHint } from "../query/syntax-hints.ts";
@@ -37,6 +39,8 @@ export interface LokiApi {
    * hour on a server, and to all data in a bucket.
    */
   timeRangeParams(): URLSearchParams;
+  /** Prints the warnings of all responses, and returns the exit code. */
+  finish(): number;
 }
 
 /** Flags shared by the metadata commands. */
@@ -45,6 +49,7 @@ export const API_ARGS: ArgsDef = {
   ...STORE_ARGS,
   ...TIME_RANGE_ARGS,
   output: OUTPUT_ARG,
+  strict: STRICT_ARG,
   ...GLOBAL_ARGS,
 };
 
@@ -67,22 +72,27 @@ export async function openApi(flags: Flags): Promise<LokiApi> {
     throw new UsageError("--stdin is not supported here, only by query");
   const source = await openRemoteSource(parseRemoteLocation(flags), {
     quiet: flags.isEnabled("quiet"),
+    isStrict: false,
   });
   if (source.kind === "server") noteDefaultRange(flags);
+  const warnings = new Set<string>();
   const range = await buildWindowParams(source, parseTimeRangeFlags(flags, runtime.clock.now()));
   const get: LokiApi["get"] = async (path, params) => {
     try {
-      return await source.get(path, params);
+      const body = await source.get(path, params);
+      for (const warning of (body as { warnings?: string[] }).warnings ?? []) warnings.add(warning);
+      return body;
     } catch (error) {
       const queries = ["query", "match", "match[]"].flatMap((name) => params.getAll(name));
       throw withSyntaxHint(error, ...queries);
     }
   };
-  return { get, timeRangeParams: () => new URLSearchParams(range) };
-}
-
-/** Prints the warnings of a response, which mean that results may be incomplete. */
-export function printWarnings(body: unknown): void {
-  for (const warning of (body as { warnings?: string[] }).warnings ?? [])
-    console.error(`warning: ${warning}`);
+  return {
+    get,
+    timeRangeParams: () => new URLSearchParams(range),
+    finish() {
+      for (const warning of warnings) console.error(`warning: ${warning}`);
+      return reportIncomplete(flags, [...warnings]) ? 1 : 0;
+    },
+  };
 }

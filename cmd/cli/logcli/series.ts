@@ -5,7 +5,7 @@ import { getListField } from "../../client/response.ts";
 import { UsageError } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
 import { formatTextTable } from "../../terminal/text-table.ts";
-import { API_ARGS, openApi, parseApiFlags, printWarnings } from "./loki-api.ts";
+import { API_ARGS, openApi, parseApiFlags } from "./loki-api.ts";
 
 const args: ArgsDef = {
   matcher: { type: "positional", description: "Selector, such as '{app=\"x\"}'", required: true },
@@ -45,8 +45,7 @@ async function series(rawArgs: readonly string[]): Promise<number> {
   if (flags.isEnabled("analyze-labels")) await print(analyze(sets, isJson));
   else
     await print(sets.map((set) => (isJson ? JSON.stringify(set) : printLabels(createLabels(set)))));
-  printWarnings(body);
-  return 0;
+  return api.finish();
 }
 
 /** Lists labels by descending cardinality. */

@@ -42,7 +42,7 @@ async function stats(rawArgs: readonly string[]): Promise<number> {
   const streams = isBucket && streamDays > 1 ? await countStreams(api, query) : streamDays;
   if (flags.text("output") === "jsonl") {
     await print([JSON.stringify({ bytes, chunks, streams, entries })]);
-    return 0;
+    return api.finish();
   }
   const colourKey = (name: string) => (wantsColour() ? `\x1b[34m${name}\x1b[0m` : name);
   await print([
@@ -53,7 +53,7 @@ async function stats(rawArgs: readonly string[]): Promise<number> {
     `  ${colourKey("entries")}: ${entries}`,
     "}",
   ]);
-  return 0;
+  return api.finish();
 }
 
 async function countStreams(api: LokiApi, selector: string): Promise<number> {

@@ -10,7 +10,7 @@ import { formatMetricTable, tableWidth } from "../../terminal/metric-table.ts";
 import { print, writeStdout } from "../../terminal/output.ts";
 import { parseDuration } from "../../terminal/time-flags.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
-import { API_ARGS, openApi, parseApiFlags, printWarnings } from "./loki-api.ts";
+import { API_ARGS, openApi, parseApiFlags } from "./loki-api.ts";
 
 /** The API has no value for "all". A server fails the request beyond `volume_max_series`. */
 const ALL_SERIES = 2 ** 31 - 1;
@@ -92,6 +92,5 @@ async function volume(
   else if (flags.isEnabled("table") || process.stdout.isTTY === true)
     await print(formatMetricTable(result, { zone: resolveTimezone(flags), width: tableWidth() }));
   else await writeStdout(formatMetricJson(result));
-  printWarnings(body);
-  return 0;
+  return api.finish();
 }

@@ -48,11 +48,16 @@ export async function openFileSource(flags: Flags): Promise<LogSource> {
     async open(addWarning, signal) {
       const pacer = new Pacer(systemClock, signal);
       const streams = new Set<ByteStream>();
+      const unreadable: string[] = [];
+      const readErrors: string[] = [];
       const { logs, foundInFolders } = await listLogs(
         flags.positionals,
         cache,
         addWarning,
-        ({ message }) => addWarning(message),
+        ({ message }) => {
+          addWarning(message);
+          unreadable.push(message);
+        },
       );
       const trackedLogs = logs.map(({ file, path }) => ({
         path,
@@ -62,7 +67,10 @@ export async function openFileSource(flags: Flags): Promise<LogSource> {
         ...readOptions,
         splitsIndented: true,
         foundInFolders,
-        onReadError: addWarning,
+        onReadError(text) {
+          addWarning(text);
+          readErrors.push(text);
+        },
         onNote: addWarning,
       });
       const { inputs } = files;
@@ -114,6 +122,13 @@ export async function openFileSource(flags: Flags): Promise<LogSource> {
         },
         lines(name, window) {
           return readFileLines(name === undefined ? inputs : findByName(inputs, name), window);
+        },
+        checkComplete() {
+          const isDamaged = files.unreadableNamedCount > 0 || inputs.some((file) => file.isDamaged);
+          if (flags.isEnabled("strict") && (isDamaged || unreadable.length > 0))
+            throw new Error(
+              `the result is incomplete: ${[...unreadable, ...readErrors].join("; ")}`,
+            );
         },
         close() {
           for (const stream of streams) stream.close();

@@ -14,6 +14,7 @@ import { resolveTimezone } from "../../terminal/timezone.ts";
 import {
   parseRemoteLocation,
   STORE_ARGS,
+  STRICT_ARG,
   TIME_FIELD_ARG,
   TIME_FORMAT_ARG,
 } from "../query/query-flags.ts";
@@ -26,6 +27,7 @@ const args: ArgsDef = {
   },
   ...STORE_ARGS,
   ...CLIENT_ARGS,
+  strict: STRICT_ARG,
   "time-format": TIME_FORMAT_ARG,
   "timestamp-field": TIME_FIELD_ARG,
   timezone: GLOBAL_ARGS["timezone"]!,
@@ -61,7 +63,9 @@ Examples:
       throw new UsageError("--time-format and --timestamp-field are for files");
     const source = hasFiles
       ? await (await import("./file-source.ts")).openFileSource(flags)
-      : await (await import("./remote-source.ts")).openServerOrBucket(parseRemoteLocation(flags));
+      : await (await import("./remote-source.ts")).openServerOrBucket(parseRemoteLocation(flags), {
+          isStrict: flags.isEnabled("strict"),
+        });
     // The MCP SDK is imported lazily, because --help loads every command module. The server runs
     // until stdin is closed.
     (await import("./tools.ts")).serveTools(source, resolveTimezone(flags));

@@ -21,13 +21,16 @@ import type { LogSource } from "./source.ts";
  * Creates the source. A bucket is reopened for each tool call, so that results reflect new lines
  * and deletions.
  */
-export async function openServerOrBucket(location: RemoteLocation): Promise<LogSource> {
+export async function openServerOrBucket(
+  location: RemoteLocation,
+  options: { readonly isStrict: boolean },
+): Promise<LogSource> {
   // Open the source once now, so that invalid flags or a missing bucket fail at startup.
   await openRemoteSource(location);
   return {
     kind: location.kind,
     async open(addWarning, signal) {
-      const remote = await openRemoteSource(location);
+      const remote = await openRemoteSource(location, options);
       const runQuery: QueryRunner = (query) => remote.runQuery({ ...query, signal });
       return {
         runQuery,

@@ -37,5 +37,7 @@ export interface ToolCallSession {
   lines(selection: string | undefined, window: Partial<Window>): LineBatches;
   /** Only servers and buckets have it. */
   findOutliers?(query: OutlierQuery): Promise<Outliers | undefined>;
+  /** Throws if files could not be read. A server or bucket fails during the query instead. */
+  checkComplete?(): void;
   close(): void;
 }

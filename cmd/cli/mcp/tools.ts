@@ -96,6 +96,7 @@ function createServer(source: LogSource, zone: Zone): McpServer {
       const session = await source.open(addNote, context.mcpReq.signal);
       try {
         const rows = await run(input as z.output<z.ZodObject<Shape>>, { ...session, addNote });
+        session.checkComplete?.();
         return { content: [{ type: "text", text: formatResult(rows, [...notes]) }] };
       } finally {
         session.close();

@@ -4,6 +4,7 @@
  * With `--fail-on-match` or `--fail-on-empty`, the query is a "gate" that decides whether a CI job
  * passes. Then 1 means that the flag's condition was met, and other failures exit with 3.
  */
+import { describeRemedies, withoutNotes } from "../../../core/model/warnings.ts";
 import { ExitError } from "../../platform/exit-error.ts";
 import { escapeForTerminal } from "../../platform/terminal-escape.ts";
 import type { BlindSpot } from "../../query/gate-check.ts";
@@ -26,8 +27,7 @@ export function getExitCode(
   { found, isComplete, hasUnreadableFile = false }: Outcome,
 ): number {
   if (flags.isEnabled("fail-on-match") && found > 0) return 1;
-  const isStrict = !flags.wasPassed("strict") || flags.isEnabled("strict");
-  const hasFailed = hasUnreadableFile || (isStrict && !isComplete);
+  const hasFailed = hasUnreadableFile || (flags.isEnabled("strict") && !isComplete);
   if (!isGate(flags)) return hasFailed ? 1 : 0;
   // Finding nothing in incomplete data proves nothing, so the gate cannot decide.
   if (hasFailed || (found === 0 && !isComplete)) return EXIT_GATE_ERROR;
@@ -35,6 +35,13 @@ export function getExitCode(
   return flags.isEnabled("fail-on-empty") && !flags.isEnabled("fail-on-match") && found === 0
     ? 1
     : 0;
+}
+
+/** Follows a result's warnings with the remedies. Returns whether the command has failed. */
+export function reportIncomplete(flags: Flags, warnings: readonly string[]): boolean {
+  if (!flags.isEnabled("strict") || withoutNotes(warnings).length === 0) return false;
+  console.error(`error: the result is incomplete. ${describeRemedies(warnings, "--no-strict")}`);
+  return true;
 }
 
 /** If a --fail-on flag is set, wraps any error but a UsageError so that the CLI exits with 3. */

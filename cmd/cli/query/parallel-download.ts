@@ -10,10 +10,10 @@ import { join } from "node:path";
 import type { ArgsDef } from "citty";
 import { mapConcurrent } from "../../../core/lib/concurrency/map-concurrent.ts";
 import { formatTime } from "../../../core/lib/go/time-layout.ts";
+import { STRICT_HEADER } from "../../../core/model/warnings.ts";
 import { parseClientOptions } from "../../client/client-flags.ts";
 import type { BoundedQuery } from "../../query/server/pagination.ts";
-import type { UserQuery } from "../../query/user-query.ts";
-import { isMetric } from "../../query/user-query.ts";
+import { isMetric, requireComplete, type UserQuery } from "../../query/user-query.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { getWriter, Output } from "../../terminal/output.ts";
 import { logToStderr } from "../../terminal/stderr-log.ts";
@@ -118,7 +118,11 @@ export async function downloadParts(
   // flag definitions.
   const { Client } = await import("../../client/client.ts");
   const { fetchLines, withDefaultTimeRange } = await import("../../query/server/server.ts");
-  const client = new Client(parseClientOptions(flags), "Query failed");
+  // A saved part counts as downloaded, so an incomplete one must fail instead of being printed.
+  const isStrict = flags.isEnabled("strict");
+  const server = parseClientOptions(flags);
+  const headers = { ...server.headers, [STRICT_HEADER]: `${isStrict}` };
+  const client = new Client({ ...server, headers }, "Query failed");
   const quiet = flags.isEnabled("quiet");
   noteDefaultRange(flags);
   const parts = splitIntoParts(
@@ -142,7 +146,8 @@ export async function downloadParts(
       return;
     }
     await writePart(file, async (output) => {
-      await new Printer(output, options).print(await fetchLines(client, userQuery, { quiet }));
+      const response = await fetchLines(client, userQuery, { quiet });
+      await new Printer(output, options).print(isStrict ? requireComplete(response) : response);
     });
   }
 

@@ -20,6 +20,7 @@ import {
   REPEATABLE_LINE_FLAGS,
   SEARCH_ARGS,
   STORE_ARGS,
+  STRICT_ARG,
   TIME_RANGE_ARGS,
 } from "./query-flags.ts";
 
@@ -117,10 +118,7 @@ export const QUERY_ARGS: ArgsDef = {
     description:
       "Exit code 1 when a line or sample was found, 3 when something failed or the query could not have matched",
   },
-  strict: {
-    type: "boolean",
-    description: "Exit code 1 when damaged or missing data makes the result incomplete",
-  },
+  strict: STRICT_ARG,
   "allow-empty": {
     type: "boolean",
     description: "Let --fail-on-match pass when there are no lines to check",

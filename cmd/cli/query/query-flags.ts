@@ -129,6 +129,12 @@ export const STORE_ARGS: ArgsDef = {
   },
 };
 
+export const STRICT_ARG: ArgsDef[string] = {
+  type: "boolean",
+  default: true,
+  description: "Fail if the result is incomplete (the default); --no-strict only warns",
+};
+
 export const OUTPUT_ARG: ArgsDef[string] = {
   type: "enum",
   alias: "o",

@@ -35,6 +35,7 @@ import {
   getExitCode,
   isGate,
   rejectBlindSpot,
+  reportIncomplete,
   withExitCode,
 } from "./exit-code.ts";
 import { downloadParts, planParts } from "./parallel-download.ts";
@@ -208,7 +209,10 @@ async function queryServerOrBucket(flags: Flags, typedQuery: UserQuery): Promise
   const options = buildPrinterOptions(flags, { batch: typedQuery.batch, patterns });
   const printer = new Printer(createOutput(options), options);
   const location = parseRemoteLocation(flags);
-  const source = await openRemoteSource(location, { quiet: flags.isEnabled("quiet") });
+  const source = await openRemoteSource(location, {
+    quiet: flags.isEnabled("quiet"),
+    isStrict: false,
+  });
   const userQuery = isGate(flags)
     ? await (await import("../../query/gate-check.ts")).withGaplessSteps(typedQuery, source)
     : typedQuery;
@@ -219,12 +223,14 @@ async function queryServerOrBucket(flags: Flags, typedQuery: UserQuery): Promise
     console.error(`These are the ${which} ${found} lines. For more, add --limit N, or 0 for all.`);
   }
   if (source.kind === "server" && userQuery.instantTime === undefined) noteDefaultRange(flags);
+  reportIncomplete(flags, response.diagnostics.warnings);
   // The URLs of follow-up requests are not logged.
-  const querySource = source.kind === "server" ? await openRemoteSource(location) : source;
+  const querySource =
+    source.kind === "server" ? await openRemoteSource(location, { isStrict: false }) : source;
   // With --fail-on-match an empty result is expected and needs no explanation.
   const wantsReason =
     !flags.isEnabled("quiet") && !flags.isEnabled("fail-on-match") && !userQuery.explain;
-  if (found === 0 && wantsReason) {
+  if (found === 0 && wantsReason && !printer.hasWarnings) {
     const reason = await explainEmptyResult(userQuery, querySource);
     if (reason !== undefined) logToStderr(`Nothing found: ${escapeForTerminal(reason)}`);
   }

@@ -8,6 +8,7 @@ import { backoffMs } from "../../../core/lib/concurrency/backoff.ts";
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
 import type { MatrixSeries } from "../../../core/model/result.ts";
 import { nsToMs, nsToMsCeil } from "../../../core/model/time.ts";
+import { throwIfIncomplete } from "../../../core/model/warnings.ts";
 import type { QueryOutput, RangeRequest } from "../../../core/ports/query-service.ts";
 import {
   parseQuerierResponse,
@@ -36,7 +37,6 @@ import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { Output } from "../../terminal/output.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
-import { printWarnings } from "../logcli/loki-api.ts";
 import { parseRemoteLocation, STORE_ARGS, TIME_RANGE_ARGS } from "../query/query-flags.ts";
 import {
   FILES_ARG,
@@ -116,7 +116,8 @@ async function run(flags: Flags): Promise<number> {
   async function evaluateRule(recording: Recording, range: BackfillRange) {
     const series = await evaluateRange(recording, range, async (request) => {
       const response = await runQuery(request);
-      printWarnings(response);
+      throwIfIncomplete(response.warnings);
+      for (const note of response.warnings) console.error(`warning: ${note}`);
       return response.result;
     }).catch((cause) => {
       throw new Error(

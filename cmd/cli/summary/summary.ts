@@ -7,6 +7,7 @@
 import { existsSync, fstatSync } from "node:fs";
 import { type ArgsDef, defineCommand } from "citty";
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
+import { withoutNotes } from "../../../core/model/warnings.ts";
 import {
   CLIENT_ARGS,
   CLIENT_ENVIRONMENT,
@@ -43,11 +44,13 @@ import {
   type Window,
 } from "../../terminal/time-flags.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
+import { reportIncomplete } from "../query/exit-code.ts";
 import {
   hasBucketFlag,
   PLAIN_ARG,
   parseRemoteLocation,
   STORE_ARGS,
+  STRICT_ARG,
   TIME_FIELD_ARG,
   TIME_FORMAT_ARG,
   TIME_RANGE_ARGS,
@@ -110,6 +113,7 @@ const args: ArgsDef = {
   },
   ...TIME_RANGE_ARGS,
   ...STORE_ARGS,
+  strict: STRICT_ARG,
   ...CLIENT_ARGS,
   "time-format": TIME_FORMAT_ARG,
   "timestamp-field": TIME_FIELD_ARG,
@@ -175,11 +179,18 @@ async function run(flags: Flags): Promise<number> {
   };
   const inputFiles = query === undefined ? await open(flags.positionals) : [];
   const remote =
-    query === undefined ? undefined : await openRemoteSource(parseRemoteLocation(flags));
+    query === undefined
+      ? undefined
+      : await openRemoteSource(parseRemoteLocation(flags), { isStrict: false });
+  const queryWarnings: string[] = [];
+  const onWarning = (text: string) => {
+    addNote(text);
+    queryWarnings.push(text);
+  };
   const read = (range: Window) =>
     remote === undefined
       ? readFileLines(inputFiles, range, progress)
-      : readQueryLines(remote.runQuery, buildUnlimitedQuery(query!, range), addNote, progress);
+      : readQueryLines(remote.runQuery, buildUnlimitedQuery(query!, range), onWarning, progress);
   // Both windows read the same input, so a pipe must be buffered.
   if (baselineWindow !== undefined) for (const file of inputFiles) await file.spoolIfPipe();
   const baseline = flags.wasPassed("baseline")
@@ -208,7 +219,8 @@ async function run(flags: Flags): Promise<number> {
     isZoneGiven: flags.wasPassed("timezone") || !hasWindow,
   }).forEach(warn);
   inputFiles.flatMap(({ formatWarning }) => formatWarning ?? []).forEach(addNote);
-  const isDamaged = inputFiles.some(({ isDamaged }) => isDamaged);
+  const isDamaged =
+    withoutNotes(queryWarnings).length > 0 || inputFiles.some(({ isDamaged }) => isDamaged);
   const status = summary.status === "clean" && isDamaged ? "unknown" : summary.status;
   const omittedNotes = notes.splice(MAX_NOTES);
   if (omittedNotes.length > 0) notes.push(`and ${omittedNotes.length} more, on stderr`);
@@ -221,7 +233,8 @@ async function run(flags: Flags): Promise<number> {
       { top, zone, width, height, colour: wantsColour() },
     ),
   );
-  return opened.every(wasFullyRead) ? 0 : 1;
+  if (reportIncomplete(flags, queryWarnings)) return 1;
+  return !flags.isEnabled("strict") || opened.every(wasFullyRead) ? 0 : 1;
 }
 
 /** Returns undefined if the input is files or standard input. */

@@ -25,7 +25,9 @@ export function createBucketApi(
   const query = createQuerier();
   const responseMemory = new MemoryBudget().holder("queries");
   const services = { limits, clock: runtime.clock, metrics: new Metrics(), responseMemory };
-  const context = { getQueryService: () => query, services, settings: DEFAULT_HTTP_SETTINGS };
+  // The caller decides whether an incomplete result is an error.
+  const settings = { ...DEFAULT_HTTP_SETTINGS, strictQueries: false };
+  const context = { getQueryService: () => query, services, settings };
   const routes = [
     ...labelRoutes(context),
     ...indexRoutes(context),

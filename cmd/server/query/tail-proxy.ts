@@ -53,9 +53,10 @@ export function createTailProxy(
   authHeaders: () => Record<string, string>,
   policy?: LabelPolicy,
 ): QueryService["tail"] {
-  return async function* (tenant, { query, start, limit, delayMs }, signal) {
+  return async function* (tenant, { query, start, limit, delayMs, acceptsIncomplete }, signal) {
     const params = new URLSearchParams({ start: `${start}`, limit: `${limit}` });
     params.set(policy ? RESTRICTED_QUERY_PARAMETER : "query", query);
+    params.set("strict", `${!acceptsIncomplete}`);
     if (delayMs > 0) params.set("delay_for", `${Math.round(delayMs / 1000)}`);
     const url = `${querierUrl.replace(/^http/, "ws").replace(/\/$/, "")}/loki/api/v1/tail?${params}`;
     const headers = {

@@ -59,7 +59,7 @@ function Report({ query, since }: { query: string; since: string }) {
     (signal) =>
       postJson<{ data: CostReport; warnings?: string[] }>(
         "loki/api/v1/cost",
-        { query, since },
+        { query, since, strict: false },
         { signal },
       ),
     [],

@@ -37,7 +37,7 @@ export async function download(
   let bytes = 0;
   for await (const lines of streamLines(
     // A limit of 0 requests every line.
-    { query, start, end, limit: 0, direction },
+    { query, start, end, limit: 0, direction, strict: false },
     signal,
     (trailer) => (warnings = trailer.warnings ?? []),
   )) {

@@ -20,7 +20,7 @@ export async function fetchOutliers(signal: AbortSignal) {
     : { start, end };
   const { data, warnings = [] } = await postJson<{ data: Outliers; warnings?: string[] }>(
     "loki/api/v1/outliers",
-    { query: extractLogQuery(query)!, ...ranges },
+    { query: extractLogQuery(query)!, ...ranges, strict: false },
     { signal },
   );
   return { ...data, warnings, selected };

@@ -138,7 +138,7 @@ async function loadLines(
   signal.throwIfAborted();
   const direction = oldestFirst ? "forward" : "backward";
   const source: LineSource = (page) =>
-    streamLines({ query, start, end, direction, ...page }, signal, (trailer) => {
+    streamLines({ query, start, end, direction, strict: false, ...page }, signal, (trailer) => {
       cursor = trailer.cursor;
       addWarnings(trailer.warnings);
     });
@@ -227,7 +227,7 @@ export async function fetchWithWarnings<T>(
 ): Promise<T> {
   const response = await postJson<{ data: T; warnings?: string[] }>(
     `loki/api/v1/${route}`,
-    parameters,
+    { ...parameters, strict: false },
     { signal },
   );
   addWarnings(response.warnings);

@@ -61,7 +61,7 @@ export const FRONTEND: readonly KeyDefinition[] = [
     description: "Network interfaces searched for the address to advertise",
   }),
   setting("strict_queries", "bool", {
-    default: "false",
+    default: "true",
     flag: "frontend.strict-queries",
     description:
       "Makes a query that may lack lines fail, instead of returning a result with warnings",

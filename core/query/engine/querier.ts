@@ -10,12 +10,13 @@ import { printMatchers } from "../../lib/labels/matcher.ts";
 import type { LogExpr } from "../../logql/syntax/ast.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import { maxBigInt } from "../../model/bigints.ts";
-import { BadRequest, ReaderLost, Unavailable } from "../../model/errors.ts";
+import { BadRequest, Corrupt, ReaderLost, Unavailable } from "../../model/errors.ts";
 import type { LabelPolicy } from "../../model/label-policy.ts";
 import type { QueryResult } from "../../model/result.ts";
 import { newScanStats } from "../../model/stats.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { NS_PER_MS, nsToMs } from "../../model/time.ts";
+import { withoutNotes } from "../../model/warnings.ts";
 import type { Analysis, AnalysisRequest, AnalyzedRange } from "../../ports/analysis.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -61,6 +62,7 @@ import { estimateBatchMemory } from "./operators/ordered-rows.ts";
 import { planCount } from "./plan/counts.ts";
 import type { QueryParams } from "./plan/params.ts";
 import { logPlan } from "./plan/plan.ts";
+import { dropUnreachedWarnings, isTimeOrdered, selectReachedWarnings } from "./reached-warnings.ts";
 import { collectPage, collectWithContext, runWithStats } from "./response.ts";
 import { restrictSource, restrictTail } from "./restricted-source.ts";
 import { createBudget } from "./runtime/budget.ts";
@@ -122,7 +124,10 @@ export class Querier implements QueryService {
     const run = async (signal: AbortSignal) => {
       assignOwner(signal, tenants, request.tags);
       checkQueryPolicy(expr, request.query, query.scope.limits, request.tags);
-      if (startReading === undefined) return await this.#run(query, signal, fullQuery, request);
+      if (startReading === undefined) {
+        const output = await this.#run(query, signal, fullQuery, request);
+        return dropUnreachedWarnings(output, expr, request);
+      }
       return await this.#withMemory(signal, (memory) => {
         const lines = startReading(signal, memory);
         const budget = createBudget(query.scope.limits.maxQueryMemoryBytes, memory);
@@ -311,7 +316,16 @@ export class Querier implements QueryService {
         instant: false,
         limits: scope.limits,
       };
-      return (await this.#run({ expr, params, scope, isBeyondLookback: false }, signal)).result;
+      const output = await this.#run({ expr, params, scope, isBeyondLookback: false }, signal);
+      const { query, limit } = request;
+      const newest = { kind: "instant", query, time: end, limit, direction: "backward" } as const;
+      const [cause] = withoutNotes(dropUnreachedWarnings(output, expr, newest).warnings);
+      // A WebSocket's close reason has only 123 bytes, so the remedy comes first.
+      if (cause !== undefined && !request.acceptsIncomplete)
+        throw new Corrupt(
+          `earlier lines are missing (start later, or pass strict=false): ${cause}`,
+        );
+      return output.result;
     };
     return tail({ tenant, expr, request, follow, history, search, clock, signal });
   }
@@ -402,14 +416,39 @@ export class Querier implements QueryService {
     return (signal: AbortSignal, memory: MemoryReservation): LinesOutput => {
       const { timeLimit, context } = this.#createContext(scope, signal, memory);
       const query = new LogQuery(plan, params.limits, context, { after });
+      const { stats } = context;
+      // The consumer sees only the warnings that concern the lines that it has received.
+      const scan = newScanStats();
+      const publish = (last: bigint | undefined) => {
+        const warnings =
+          last === undefined || !isTimeOrdered(expr, request)
+            ? stats.warnings
+            : selectReachedWarnings(stats.warnings, plan.direction, last);
+        scan.warnings.splice(0, Infinity, ...warnings);
+        Object.assign(scan, { ...stats, warnings: scan.warnings });
+      };
       async function* batches() {
         const scans = [{ ...plan, matchers: expr.matchers }];
         await checkBytesRead(scans, params.limits, { ...scope, signal: context.signal });
-        yield* around === undefined ? coalesce(query.lines()) : query.withContext(around);
+        const source = around === undefined ? coalesce(query.lines()) : query.withContext(around);
+        let count = 0;
+        let last: bigint | undefined;
+        try {
+          for await (const batch of source) {
+            count += batch.length;
+            last = batch.at(-1)?.time ?? last;
+            publish(last);
+            yield batch;
+          }
+          // Short of its limit, or without a requested cursor, a result claims that no lines follow.
+          if (count < plan.limit || (cursor !== undefined && !query.hasMore)) last = undefined;
+        } finally {
+          publish(last);
+        }
       }
       const next = () =>
         query.hasMore && !around ? printCursor(query.position!, request) : undefined;
-      return { batches: timeLimit.iterate(batches()), scan: context.stats, cursor: next };
+      return { batches: timeLimit.iterate(batches()), scan, cursor: next };
     };
   }
 

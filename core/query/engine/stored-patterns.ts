@@ -129,14 +129,16 @@ class StepReader {
   /** Exclusive. */
   readonly #endMs: number;
   readonly #target: QueryTarget;
+  readonly #warn: PatternRequest["warn"];
 
-  constructor({ matchers, startMs, endMs, stepMs }: PatternRequest, target: QueryTarget) {
+  constructor({ matchers, startMs, endMs, stepMs, warn }: PatternRequest, target: QueryTarget) {
     this.stepMs = Math.max(BUCKET_MS, stepMs);
     this.#selector = printMatchers(matchers);
     // Ingesters count whole buckets, so the range is widened in the same way.
     this.#startMs = floorTo(startMs, BUCKET_MS);
     this.#endMs = floorTo(endMs, BUCKET_MS) + BUCKET_MS;
     this.#target = target;
+    this.#warn = warn;
   }
 
   /** Returns the start of the step to which ingesters assign a line with this time. */
@@ -157,7 +159,8 @@ class StepReader {
       end: msToNs(floorTo(this.#endMs - 1, windowMs) + windowMs),
       stepMs: windowMs,
     };
-    const { result } = await service.prepare([tenant], request).run(signal);
+    const { result, warnings } = await service.prepare([tenant], request).run(signal);
+    for (const text of warnings) this.#warn?.(text);
     const counts: StepCounts = new Map();
     for (const { times, values } of result.kind === "matrix" ? result.series : []) {
       for (const [index, endMs] of times.entries()) {
@@ -191,10 +194,12 @@ class StepReader {
       limit: LINES_PER_SAMPLE,
     };
     const lines: LineEntry[] = [];
-    for await (const batch of service.lines([tenant], request, signal).batches) {
+    const { batches, scan } = service.lines([tenant], request, signal);
+    for await (const batch of batches) {
       for (const entry of batch)
         lines.push(entry.line.length > maxLineBytes ? { ...entry, line: "" } : entry);
     }
+    for (const text of scan.warnings) this.#warn?.(text);
     return lines;
   }
 }

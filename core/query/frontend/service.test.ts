@@ -144,9 +144,9 @@ test("max_query_series applies to all splits together", async () => {
       .prepare(TENANTS, rangeRequest(query, overrides))
       .run(signal);
     assert.equal(result.kind, "matrix");
-    return { count: result.series.length, warnings };
+    return { count: result.series.length, series: result.series, warnings };
   };
-  const { count } = await runQuery(500);
+  const { count, series } = await runQuery(500);
   assert.ok(count > 20);
   await assert.rejects(runQuery(count - 1), /^LimitExceeded: maximum of series/);
   // With `partialSeries`, the result is cut off at the limit instead of being rejected.
@@ -154,6 +154,12 @@ test("max_query_series applies to all splits together", async () => {
   const found = await runQuery(count - 1, partial);
   assert.equal(found.count, count - 1);
   assert.match(found.warnings.join(), /returning partial results/);
+  // The series that remain have all their points, even if single splits exceed the limit.
+  for (const kept of (await runQuery(3, partial)).series)
+    assert.deepEqual(
+      kept,
+      series.find(({ labels }) => `${labels}` === `${kept.labels}`),
+    );
 });
 
 test("lines() returns every line by paginating through the querier", async () => {

@@ -22,6 +22,7 @@ import type {
 import { classifyQuery } from "../engine/limits/admission.ts";
 import { checkTotalBytes, listScans } from "../engine/limits/estimate.ts";
 import { makePlan } from "../engine/plan/plan.ts";
+import { dropUnreachedWarnings } from "../engine/reached-warnings.ts";
 import { createQueryScope } from "../engine/scope.ts";
 import { createEmptyResult, type ValidatedQuery, validateQuery } from "../engine/validate-query.ts";
 import { CompetingParts } from "./competing-parts.ts";
@@ -65,8 +66,8 @@ export function createFrontend(
       return {
         kind: classifyQuery(prepared.expr),
         run: (signal) =>
-          runWithinMemory(memory, { tenants, signal, tags, actor }, (context) =>
-            run(prepared, request, context),
+          runWithinMemory(memory, { tenants, signal, tags, actor }, async (context) =>
+            dropUnreachedWarnings(await run(prepared, request, context), prepared.expr, request),
           ),
       };
     },

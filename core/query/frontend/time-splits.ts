@@ -16,6 +16,7 @@ import { minBigInt } from "../../model/bigints.ts";
 import { BadRequest, MemoryExhausted, Unavailable } from "../../model/errors.ts";
 import { type MatrixSeries, resultBytes, resultSeries } from "../../model/result.ts";
 import { msToNs } from "../../model/time.ts";
+import { PARTIAL_SERIES_SUFFIX } from "../../model/warnings.ts";
 import type { QueryOutput, QueryRequest, RangeRequest } from "../../ports/query-service.ts";
 import { buildLogResult } from "../engine/execute.ts";
 import { listScans } from "../engine/limits/estimate.ts";
@@ -111,6 +112,11 @@ async function runMetricSplits(
   if (splits.length === 1 && !cached) return await runRange(run, run.fullRange, context);
   const { responses, stats } = await new GapFetcher(run, context).fetchAll();
   const extents = [...(cached?.hits ?? []), ...responses].sort((a, b) => Number(a.start - b.start));
+  // Splits that were cut at the series limit keep different series, which would then have gaps.
+  const isCut = ({ warnings }: QueryOutput) =>
+    warnings.some((text) => text.endsWith(PARTIAL_SERIES_SUFFIX));
+  if (extents.length > 1 && responses.some(isCut))
+    return await runRange(run, run.fullRange, context);
   const parts = extents.flatMap((extent) => extent.series);
   context.memory.reserve(resultBytes({ kind: "matrix", series: parts }));
   const series = concatSeries(parts);

@@ -82,9 +82,9 @@ export const STEP = parameter("step", "Interval between points, in seconds or as
 const INTERVAL = parameter("interval", "Minimum interval between returned lines.", {
   defaultValue: "0",
 });
-export const STRICT = parameter("strict", "`true`: an incomplete result is an error.", {
+export const STRICT = parameter("strict", "`false`: return an incomplete result with warnings.", {
   type: "boolean",
-  defaultValue: "false",
+  defaultValue: "true",
 });
 export const CONTEXT_PARAMETERS: readonly ParameterDoc[] = [
   parameter("before", "Lines of the same stream before each line.", { type: "integer" }),

@@ -223,5 +223,5 @@ export const DEFAULT_HTTP_SETTINGS: HttpSettings = {
   compressResponses: false,
   alignQueries: false,
   slowQueryMs: 0,
-  strictQueries: false,
+  strictQueries: true,
 };

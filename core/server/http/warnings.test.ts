@@ -1,6 +1,6 @@
 /**
- * Tests queries over damaged objects: intact data is returned, the damaged objects are named, and
- * `strict=true` fails.
+ * Tests queries over damaged objects: they fail, or with `strict=false` return the intact data and
+ * name the damaged objects.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,7 +11,9 @@ import {
 } from "../../../fixtures/http/in-memory-server.ts";
 import { Corrupt, StoreUnreachable } from "../../model/errors.ts";
 import { addWarning } from "../../model/stats.ts";
-import { throwOnWarnings, WARNINGS_HEADER, warningHeaders } from "./warnings.ts";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
+import { findAffectedRange, throwIfIncomplete, withAffectedRange } from "../../model/warnings.ts";
+import { WARNINGS_HEADER, warningHeaders } from "./warnings.ts";
 
 const LINES_PER_STREAM = 12;
 
@@ -83,7 +85,7 @@ for (const [name, corrupt] of CORRUPTIONS) {
       ["query", INSTANT_PARAMS],
       ["query_range", { query: COUNT_QUERY, step: "3600" }],
     ] as const) {
-      const response = await server.get(path, params);
+      const response = await server.get(path, { ...params, strict: "false" });
       assert.equal(response.status, 200);
       const header = response.headers.get(WARNINGS_HEADER) ?? "";
       assert.match(header, /^\d+; /);
@@ -96,14 +98,14 @@ for (const [name, corrupt] of CORRUPTIONS) {
     }
   });
 
-  test(`strict=true fails on a damaged chunk (${name})`, async () => {
+  test(`a query fails on a damaged chunk (${name})`, async () => {
     const { server, damagedKey } = await setup(corrupt, "chunk");
     for (const [path, params] of [
       ["query_range", LOG_PARAMS],
       ["query", INSTANT_PARAMS],
       ["query_range", { ...LOG_PARAMS, limit: "0", stream: "true" }],
     ] as const) {
-      const response = await server.get(path, { ...params, strict: "true" });
+      const response = await server.get(path, params);
       const text = await response.text();
       // A streamed response may already have sent its status, and then its last line has the error.
       if (response.status === 200) {
@@ -112,13 +114,19 @@ for (const [name, corrupt] of CORRUPTIONS) {
       } else {
         assert.equal(response.status, 500, text);
         assert.ok(text.includes(damagedKey), text);
+        assert.match(text, /The time range after \S+Z still works.*accept-loss.*strict=false/);
       }
     }
   });
 
   test(`a streamed response ends with a warning about a damaged chunk (${name})`, async () => {
     const { server, damagedKey } = await setup(corrupt, "chunk");
-    const response = await server.get("query_range", { ...LOG_PARAMS, limit: "0", stream: "true" });
+    const response = await server.get("query_range", {
+      ...LOG_PARAMS,
+      limit: "0",
+      stream: "true",
+      strict: "false",
+    });
     const lines = (await response.text()).trimEnd().split("\n");
     const last = JSON.parse(lines.at(-1)!) as { warnings: string[] };
     assert.ok(last.warnings[0]?.includes(damagedKey));
@@ -139,15 +147,13 @@ for (const [name, corrupt] of CORRUPTIONS.filter(([name]) => name !== "missing")
       ["index/stats", LOG_PARAMS],
       ["index/volume", LOG_PARAMS],
     ] as const) {
-      const response = await server.get(path, params);
+      const response = await server.get(path, { ...params, strict: "false" });
       assert.equal(response.status, 200, path);
       const header = response.headers.get(WARNINGS_HEADER) ?? "";
       assert.ok(header.startsWith(`1; index ${damagedKey}: `), `${path}: ${header}`);
       const text = await response.text();
-      // The index/stats body has no warnings member.
-      if (path !== "index/stats")
-        assert.ok(text.includes(`"warnings":["index ${damagedKey}`), text);
-      const strict = await server.get(path, { ...params, strict: "true" });
+      assert.ok(text.includes(`"warnings":["index ${damagedKey}`), text);
+      const strict = await server.get(path, params);
       assert.equal(strict.status, 500, path);
       assert.ok((await strict.text()).includes(damagedKey), path);
     }
@@ -182,24 +188,26 @@ test("the header is printable ASCII and stays under 600 bytes however many objec
   assert.match(long, /^1; (%C3%BC)+(%C3)?\.\.\.$/);
 });
 
-test("warnings are deduplicated and capped, and the strict error lists the first 20", () => {
+test("warnings are deduplicated and capped, and the error lists the first ones", () => {
   const collected = { warnings: [] as string[] };
   // This adds 1500 warnings twice each. The first 1000 are kept, followed by a notice of the rest.
   for (let index = 0; index < 3000; index++) addWarning(collected, `chunk ${index >> 1}`);
   assert.equal(collected.warnings.length, 1001);
   assert.equal(collected.warnings.at(-1), "more objects could not be read");
   assert.throws(
-    () => throwOnWarnings(collected.warnings),
+    () => throwIfIncomplete(collected.warnings),
     (error) =>
-      error instanceof Corrupt && /^strict: 1001 .*chunk 19; and 981 more$/.test(error.message),
+      error instanceof Corrupt &&
+      error.message.length < 4096 &&
+      /^the result is incomplete: chunk 0; .*; and \d+ more\. Restore/.test(error.message),
   );
-  throwOnWarnings([]);
+  throwIfIncomplete([]);
 });
 
 const STRICT_CLIENTS = {
-  "Grafana's alerting": { headers: { FromAlert: "true" }, http: {} },
-  "the header": { headers: { "X-Lokits-Strict": "true" }, http: {} },
-  "the setting": { headers: {}, http: { strictQueries: true } },
+  "Grafana's alerting": { headers: { FromAlert: "true" }, http: { strictQueries: false } },
+  "the header": { headers: { "X-Lokits-Strict": "true" }, http: { strictQueries: false } },
+  "the default": { headers: {}, http: {} },
 };
 
 for (const [name, { headers, http }] of Object.entries(STRICT_CLIENTS)) {
@@ -243,6 +251,7 @@ test("a misspelt value of the strict header is rejected", async () => {
   const response = await server.get("labels", {}, { "X-Lokits-Strict": "yes" });
   assert.equal(response.status, 400);
   assert.match(await response.text(), /X-Lokits-Strict is "yes", want true or false/);
+  assert.equal((await server.get("labels", { strict: "0" })).status, 400);
 });
 
 test("Logs Drilldown gets the partial series that it asks for through a strict data source", async () => {
@@ -275,4 +284,76 @@ test("during a store outage, an alert's query succeeds if it needs nothing from 
     assert.equal(await count('{app="c"}[1h]'), wasListed ? "1" : "error");
     assert.equal(await count('{app=~".+"}[1h]'), "error");
   }
+});
+
+/** Stores 12 lines, makes the store unreachable, and pushes 20 newer lines. */
+async function setupOutage(): Promise<InMemoryServer> {
+  const server = await new InMemoryServer({ indexSegments: false }).start();
+  await server.clock.advance(300_000);
+  await server.get("labels", {});
+  const createLines = (first: number, count: number) =>
+    Array.from({ length: count }, (_, index) => [first + index, `line ${first + index}`] as const);
+  await server.push({ app: "old" }, createLines(0, 12));
+  await server.flush();
+  await server.restart();
+  await server.get("labels", {});
+  const fail = () => {
+    throw new StoreUnreachable("the store is down");
+  };
+  Object.assign(server.objects, { get: fail, list: fail, folders: fail });
+  await server.push({ app: "new" }, createLines(100, 20));
+  return server;
+}
+
+test("during a store outage, the newest lines are returned if no stored line can be among them", async () => {
+  const server = await setupOutage();
+  for (const mode of [{}, { stream: "true" }]) {
+    const query = (params: object) =>
+      server.get("query_range", { ...LOG_PARAMS, ...mode, ...params });
+    for (const limit of [10, 20]) {
+      const text = await (await query({ limit: `${limit}` })).text();
+      assert.equal(text.match(/"line 1\d\d"/g)?.length, limit, text);
+      assert.doesNotMatch(text, /incomplete|warnings/);
+    }
+    for (const params of [
+      { limit: "21" },
+      { limit: "10", direction: "forward" },
+      { limit: "10", query: `${LOG_PARAMS.query} | sort by app` },
+      // Without a cursor, this page would pass for the last one.
+      { limit: "20", cursor: "true" },
+    ]) {
+      const text = await (await query(params)).text();
+      assert.match(
+        text,
+        /the store is down.*The time range after \S+ still works/,
+        JSON.stringify(params),
+      );
+    }
+  }
+});
+
+test("a tail fails if its earlier lines are incomplete, unless it accepts that", async () => {
+  const server = await setupOutage();
+  const countFirstBatch = async (options: object) => {
+    const request = { query: LOG_PARAMS.query, start: START, limit: 30, delayMs: 0, ...options };
+    for await (const batch of server.querier.tail(
+      SINGLE_TENANT,
+      request,
+      new AbortController().signal,
+    ))
+      return batch.entries.length;
+    return 0;
+  };
+  await assert.rejects(countFirstBatch({}), /earlier lines are missing.*the store is down/);
+  assert.equal(await countFirstBatch({ acceptsIncomplete: true }), 20);
+  assert.equal(await countFirstBatch({ limit: 20 }), 20);
+});
+
+test("warnings with the same cause become one that covers their time ranges", () => {
+  const collected = { warnings: [] as string[] };
+  addWarning(collected, withAffectedRange("down", { fromMs: 5000, throughMs: 6000 }));
+  addWarning(collected, withAffectedRange("down", { fromMs: 1000, throughMs: 2000 }));
+  assert.deepEqual(findAffectedRange(collected.warnings), { fromMs: 1000, throughMs: 6000 });
+  addWarning(collected, "down");
+  assert.deepEqual(collected.warnings, ["down"]);
 });

@@ -4,15 +4,17 @@
  *
  * `X-Lokits-Warnings: 2; chunk fake/c3a8…: no such object; index index/…`
  *
- * For a strict request such a response is an error instead.
+ * Unless the client accepts an incomplete result, such a response is an error instead.
  */
 import { utf8 } from "../../lib/bytes/text.ts";
 import { quoteJson } from "../../lib/go/json-text.ts";
-import { BadRequest, Corrupt } from "../../model/errors.ts";
+import { BadRequest } from "../../model/errors.ts";
 import {
   INCOMPLETE_RESULTS_METRIC,
   NO_SIZES_WARNING,
   PARTIAL_SERIES_SUFFIX,
+  STRICT_HEADER,
+  throwIfIncomplete,
   withoutNotes,
 } from "../../model/warnings.ts";
 import type { Meter } from "../../ports/meter.ts";
@@ -22,14 +24,11 @@ import type { Headers } from "./responses.ts";
 
 export const WARNINGS_HEADER = "X-Lokits-Warnings";
 
-const STRICT_HEADER = "X-Lokits-Strict";
 /** Grafana sends this with the queries of its alerting and recording rules. */
 const GRAFANA_ALERT_HEADER = "FromAlert";
 
 /** By default, nginx has 4,096 bytes for all headers together. */
 const MAX_HEADER_BYTES = 500;
-/** The maximum number of warnings that a strict mode error lists. */
-const MAX_LISTED_WARNINGS = 20;
 
 /**
  * Builds the header: the number of warnings, followed by as many of them as fit. Returns no header
@@ -62,8 +61,9 @@ export function createWarningCheck(
 ): (warnings: readonly string[]) => void {
   // The frontend or ruler that has sent a subquery judges and counts the whole result.
   const isSubquery = headers.has(LOKITS_FRONTEND_HEADER);
-  const isDemanded = form.get("strict") === "true" || headers.get(GRAFANA_ALERT_HEADER) === "true";
-  const isStrictByDefault = parseStrictHeader(headers) ?? (strictQueries && !isSubquery);
+  const isAlert = headers.get(GRAFANA_ALERT_HEADER) === "true";
+  const isStrict = isStrictRequest(headers, form, strictQueries && !isSubquery);
+  const isDemanded = form.get("strict") === "true";
   let isCounted = isSubquery;
   return (warnings) => {
     const problems = withoutNotes(warnings);
@@ -72,27 +72,27 @@ export function createWarningCheck(
       isCounted = true;
       meter.count(INCOMPLETE_RESULTS_METRIC, 1, { source: "api" });
     }
-    if (isDemanded) throwOnWarnings(problems);
-    else if (isStrictByDefault && form.get("strict") !== "false") throwOnWarnings(unrequested);
+    if (isAlert) throwIfIncomplete(problems);
+    else if (isStrict) throwIfIncomplete(isDemanded ? problems : unrequested, "strict=false");
   };
 }
 
-function parseStrictHeader(headers: Request["headers"]): boolean | undefined {
-  const value = headers.get(STRICT_HEADER)?.toLowerCase();
-  if (value === undefined) return undefined;
-  if (value === "true" || value === "false") return value === "true";
-  throw new BadRequest(`the header ${STRICT_HEADER} is ${quoteJson(value)}, want true or false`);
+/** The parameter overrides the header, and the header overrides the default. */
+export function isStrictRequest(
+  headers: Request["headers"],
+  form: Form,
+  byDefault: boolean,
+): boolean {
+  const parameter = parseStrict("the parameter strict", form.get("strict"));
+  const header = parseStrict(`the header ${STRICT_HEADER}`, headers.get(STRICT_HEADER) ?? "");
+  return parameter ?? header ?? byDefault;
 }
 
-/** Throws Corrupt, which names the objects, when there is a warning. */
-export function throwOnWarnings(warnings: readonly string[]): void {
-  if (warnings.length === 0) return;
-  const listed = warnings.slice(0, MAX_LISTED_WARNINGS);
-  const omittedCount = warnings.length - listed.length;
-  const rest = omittedCount > 0 ? `; and ${omittedCount} more` : "";
-  throw new Corrupt(
-    `strict: ${warnings.length} objects could not be read: ${listed.join("; ")}${rest}`,
-  );
+function parseStrict(name: string, text: string): boolean | undefined {
+  const value = text.toLowerCase();
+  if (value === "") return undefined;
+  if (value === "true" || value === "false") return value === "true";
+  throw new BadRequest(`${name} is ${quoteJson(value)}, want true or false`);
 }
 
 /** Percent-encodes `;`, `%` and everything outside printable ASCII. */

@@ -51,8 +51,9 @@ export function indexRoutes(deps: ReadRouteDeps): Route[] {
       readRequest.service.indexStats(readRequest.tenants, { ...request, warn }, signal),
     );
     const { streams, chunks, bytes, entries, digests } = result;
+    const body = { streams, chunks, bytes, entries, digests };
     return jsonResponse(
-      `${JSON.stringify({ streams, chunks, bytes, entries, digests })}\n`,
+      `${JSON.stringify(warnings.length === 0 ? body : { ...body, warnings })}\n`,
       JSON_TYPE.upperCaseCharset,
       200,
       warningHeaders(warnings),

@@ -28,10 +28,12 @@ import {
   READ_GROUP,
   REGEXP,
   START,
+  STRICT,
 } from "../http/route-docs.ts";
 import { runTailSession, type TailFrame } from "../http/tail-session.ts";
 import type { TailSocket, Upgrade } from "../http/tail-socket.ts";
 import { resolveTenant, TENANT_HEADER } from "../http/tenant.ts";
+import { isStrictRequest } from "../http/warnings.ts";
 import { wantsCategorizedLabels } from "./query-routes.ts";
 
 const DELAY_FOR = parameter("delay_for", "Seconds that entries are held back, 0 to 5.", {
@@ -79,7 +81,11 @@ export function tailRoutes(deps: ReadRouteDeps, upgrade: Upgrade): Route[] {
     const tenant = resolveTenant(call.request.headers.get(TENANT_HEADER), settings);
     const form = await readForm(call.request, { clock, settings });
     const isRestricted = call.request.headers.has(POLICY_HEADER);
-    const request = parseTailRequest(form, clock.now(), isRestricted);
+    const isStrict = isStrictRequest(call.request.headers, form, settings.strictQueries);
+    const request: TailRequest = {
+      ...parseTailRequest(form, clock.now(), isRestricted),
+      ...(!isStrict && { acceptsIncomplete: true }),
+    };
     const service = deps.getQueryService(call.request);
     const run = async (socket: TailSocket) => {
       adjustActive(tenant, 1);
@@ -120,7 +126,7 @@ export function tailRoutes(deps: ReadRouteDeps, upgrade: Upgrade): Route[] {
         tenants: "one",
         summary:
           "Live tail over a WebSocket. What a slow client misses is in `dropped_entries`; past 50,000 it is counted, in `dropped_more`.",
-        parameters: [QUERY, DELAY_FOR, LIMIT, START],
+        parameters: [QUERY, DELAY_FOR, LIMIT, START, STRICT],
         responses: {
           101: {
             text: "The socket is open; errors of the query close it with 1011. A browser gives its headers as subprotocols: `lokits.v1` first, then `lokits.tenant.`, `lokits.authorization.` or `lokits.flags.` (encoding flags), each with the value in base64url.",
@@ -132,7 +138,7 @@ export function tailRoutes(deps: ReadRouteDeps, upgrade: Upgrade): Route[] {
       ...LEGACY_GROUP,
       tenants: "one",
       summary: "Live tail over a WebSocket.",
-      parameters: [QUERY, DELAY_FOR, LIMIT, START, REGEXP],
+      parameters: [QUERY, DELAY_FOR, LIMIT, START, REGEXP, STRICT],
       responses: { 101: { text: "The socket is open." } },
       deprecated: "use /loki/api/v1/tail",
     }),

@@ -14,6 +14,8 @@ import { createSymbolLookup, decodeSymbols } from "../../lib/bytes/symbols.ts";
 import type { Block } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { addWarning, type ScanStats } from "../../model/stats.ts";
+import { nsToMs, nsToMsCeil } from "../../model/time.ts";
+import { withAffectedRange } from "../../model/warnings.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type {
   BlockHandle,
@@ -33,9 +35,11 @@ import {
   readEncodedSymbols,
   readTable,
 } from "../chunk/decode.ts";
+import { parseChunkKey } from "../chunk/keys.ts";
 import { takeRows } from "../chunk/prefilter.ts";
 import { decodeSharedSymbols, withSymbols } from "../chunk/shared-symbols.ts";
 import { compactSymbols } from "../chunk/sort.ts";
+import { warnUnreadable } from "./unreadable.ts";
 
 export interface OpenOptions {
   readonly codecs: Codecs;
@@ -56,7 +60,7 @@ export async function openSpan(data: SpanData, options: OpenOptions): Promise<Bl
     return createChunkHandles(data, options);
   } catch (error) {
     if (!(error instanceof Corrupt)) throw error;
-    if (options.stats !== undefined) addWarning(options.stats, `chunk ${name}: ${error.message}`);
+    warnUnreadable(options.stats, `chunk ${name}`, error, parseChunkKey(name));
     return [];
   }
 }
@@ -222,7 +226,8 @@ export async function readBlockOrWarn(
     return await handle.read(mayNeedMetadata);
   } catch (error) {
     if (!(error instanceof Corrupt)) throw error;
-    addWarning(stats, error.message);
+    const range = { fromMs: nsToMs(handle.minTime), throughMs: nsToMsCeil(handle.maxTime) };
+    addWarning(stats, withAffectedRange(error.message, range));
     return undefined;
   }
 }

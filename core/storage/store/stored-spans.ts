@@ -138,7 +138,7 @@ export class StoredChunkSpan implements StoredSpan, ChunkLocation {
       averageSize.kb += NEWEST_SIZE_WEIGHT * (estimatedKb - averageSize.kb);
       return { kind: "chunk", name, chunk, selection };
     } catch (error) {
-      warnUnreadable(stats, `chunk ${chunks.formatKey(this)}`, error);
+      warnUnreadable(stats, `chunk ${chunks.formatKey(this)}`, error, this.ref);
       return undefined;
     }
   }

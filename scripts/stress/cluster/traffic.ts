@@ -20,7 +20,6 @@ interface TrafficOptions {
   route(kind: "write" | "read"): { url: string; headers?: Record<string, string> };
   readonly linesPerStream: number;
   readonly readPauseMs: number;
-  readonly isStrict?: boolean;
   /** The age of the lines of every second stream. */
   readonly lateMs?: number;
 }
@@ -141,7 +140,6 @@ export class Traffic {
   /** Returns undefined if the query fails or warns. */
   async #query(endpoint: string, params: Record<string, string>): Promise<ResultRow[] | undefined> {
     const search = new URLSearchParams(params);
-    if (this.#options.isStrict) search.set("strict", "true");
     const { data, warnings } = JSON.parse((await this.#send(`${endpoint}?${search}`)) ?? "{}");
     if (warnings === undefined) return data?.result;
     this.#record("warning", `${warnings}`);

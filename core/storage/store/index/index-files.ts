@@ -194,6 +194,10 @@ export class IndexFiles {
     return (await isListed(objects, key, options)) || !(await objectExists(objects, key, options));
   }
 
+  get coveredAfterMs(): number {
+    return this.#listings.coveredAfterMs;
+  }
+
   isCovered(fromMs: number, lag?: Lag): boolean {
     return this.#listings.isCovered(fromMs, lag);
   }

@@ -15,7 +15,7 @@ import { StoreUnreachable } from "../../../model/errors.ts";
 import { DAY_MS } from "../../../model/schema.ts";
 import { addWarning } from "../../../model/stats.ts";
 import { nsToMs } from "../../../model/time.ts";
-import { asNote, NO_SIZES_WARNING } from "../../../model/warnings.ts";
+import { asNote, NO_SIZES_WARNING, withAffectedRange } from "../../../model/warnings.ts";
 import type { Select } from "../../../ports/log-source.ts";
 import type { Meter } from "../../../ports/meter.ts";
 import { overlaps, type Window } from "../../tsdb/chunk-list.ts";
@@ -192,11 +192,15 @@ export class Indexes {
       );
       return true;
     };
+    const getUncoveredRange = () => ({
+      fromMs: -Infinity,
+      throughMs: Math.ceil(files.coveredAfterMs),
+    });
     // Without any listing during an outage, a query still returns the lines of the ingesters.
     const warnOfOutage = (error: unknown): string[] => {
       if (stats === undefined || !(error instanceof StoreUnreachable)) throw error;
-      if (!noteIfUnneeded(error))
-        addWarning(stats, `stored lines are missing from the result: ${error.message}`);
+      const cause = `stored lines are missing from the result: ${error.message}`;
+      if (!noteIfUnneeded(error)) addWarning(stats, withAffectedRange(cause, getUncoveredRange()));
       return [];
     };
     const listings = new Map<string, readonly string[]>();
@@ -224,8 +228,13 @@ export class Indexes {
         if (file === undefined) continue;
         visited.add(key);
         const problem = file instanceof Error ? file : files.runLookup(key, file, visit);
-        if (problem !== undefined && !noteIfUnneeded(problem))
-          warnUnreadable(stats, `index ${key}`, problem);
+        if (problem === undefined || noteIfUnneeded(problem)) continue;
+        const table = tables.find((_, position) => listed[position]!.includes(key))!;
+        const day = toDayWindow(tableNumber(table) ?? NaN);
+        // The number of a table with another period is no day, and then says nothing.
+        const tableRange = overlaps(day, window) ? day : undefined;
+        const range = problem instanceof StoreUnreachable ? getUncoveredRange() : tableRange;
+        warnUnreadable(stats, `index ${key}`, problem, range);
       }
       // A listed file that was not visited has been deleted, so its table needs another round.
       tables = tables.filter((_, position) => listed[position]!.some((key) => !visited.has(key)));
@@ -238,7 +247,7 @@ export class Indexes {
     if (longestLag !== undefined) {
       const text = formatLagWarning(longestLag);
       const isCovered = lags.every((lag) => files.isCovered(window.fromMs, lag));
-      addWarning(stats, isCovered ? asNote(text) : text);
+      addWarning(stats, isCovered ? asNote(text) : withAffectedRange(text, getUncoveredRange()));
     }
     meter.observe("loki_chunk_store_index_lookups_per_query", visited.size);
     return listings;

@@ -163,11 +163,16 @@ export class Listings {
    * despite an unreachable index. It assumes that no line is stored before its timestamp.
    */
   isCovered(fromMs: number, lag?: Lag): boolean {
-    const { clock, flushCoverageMs = 0 } = this.#options;
+    const { flushCoverageMs = 0 } = this.#options;
     if (lag !== undefined && !lag.isOutdated && lag.ageMs < flushCoverageMs) return true;
-    return (
-      clock.nowMs() - fromMs < Math.min(flushCoverageMs, clock.ticksMs() - this.#coveredSinceMs)
-    );
+    return fromMs > this.coveredAfterMs;
+  }
+
+  /** Lines after this time are found without the index. It is Infinity if there are none. */
+  get coveredAfterMs(): number {
+    const { clock, flushCoverageMs = 0 } = this.#options;
+    if (flushCoverageMs === 0) return Infinity;
+    return clock.nowMs() - Math.min(flushCoverageMs, clock.ticksMs() - this.#coveredSinceMs);
   }
 
   /** Adds a file that this process uploaded to the cached listings. */
