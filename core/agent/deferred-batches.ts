@@ -1,5 +1,5 @@
 /**
- * Stores and retries "deferred" batches: those that a server rejected with 429, and that were moved
+ * Stores and retries "deferred" batches: those that a server refuses for now, and that were moved
  * out of the main queue so that other streams can proceed. Each batch is a numbered file holding a
  * queue record followed by its CRC-32C in 8 hex digits.
  */
@@ -27,6 +27,8 @@ interface DeferredStream {
   files: number;
   /** Rejections since the server last accepted this stream. */
   rejections: number;
+  /** Set when a `-once` run leaves the stream's lines to the next run. */
+  isGivenUp?: boolean;
 }
 
 export interface DeferredFile {
@@ -67,13 +69,18 @@ export class DeferredBatches {
     this.#options = options;
   }
 
+  /** Whether any lines are still to be retried in this run. */
+  get isRetrying(): boolean {
+    return [...this.streams.values()].some(({ isGivenUp }) => !isGivenUp);
+  }
+
   /** Resolves when the batch is on disk, or with false if there is no space for it. */
   async add(batch: Batch): Promise<boolean> {
     try {
       if (this.size >= this.#options.maxBytes) throw new Error("they fill wal.max_size");
       await this.replace(++this.#lastNumber, batch);
     } catch (err) {
-      const message = "failed to defer rate-limited lines, so other streams are blocked";
+      const message = "failed to defer refused lines, so other streams are blocked";
       if (!this.#hasWarned) this.#options.logger.log("warn", message, { err });
       this.#hasWarned = true;
       return false;
@@ -156,7 +163,7 @@ function checksum(bytes: Uint8Array): string {
   return crc32c(bytes).toString(16).padStart(CHECKSUM_BYTES, "0");
 }
 
-/** What a 429 response applies to: one of the batch's streams, or the whole tenant. */
+/** What a refusal applies to: one of the batch's streams, or the whole tenant. */
 export type LimitScope = "stream-limited" | "tenant-limited";
 /**
  * The result of sending a batch. "stopped" means that the sender was aborted or gave up, so the
@@ -184,7 +191,6 @@ export class DeferredRetry {
   #round = 1;
   /** Infinity while no stream is paused. */
   #nextRoundMs = Infinity;
-  #isStopped = false;
 
   constructor(deps: RetryDeps) {
     this.#deps = deps;
@@ -192,8 +198,8 @@ export class DeferredRetry {
 
   async run(signal: AbortSignal): Promise<void> {
     const { deferred, clock, logger } = this.#deps;
-    const isReady = (stream: DeferredStream) => !this.#paused.has(stream);
-    while (!signal.aborted && !this.#isStopped) {
+    const isReady = (stream: DeferredStream) => this.#isReady(stream);
+    while (!signal.aborted) {
       if (clock.ticksMs() >= this.#nextRoundMs) {
         this.#paused.clear();
         this.#round++;
@@ -204,7 +210,7 @@ export class DeferredRetry {
         continue;
       }
       for (const [fileNumber, { streams }] of [...deferred.files]) {
-        if (signal.aborted || this.#isStopped) return;
+        if (signal.aborted) return;
         if (!streams.some(isReady)) continue;
         await this.#retryFile(fileNumber).catch((err) => {
           logger.log("error", "a deferred batch cannot be read or updated", { err });
@@ -212,6 +218,10 @@ export class DeferredRetry {
         });
       }
     }
+  }
+
+  #isReady(stream: DeferredStream): boolean {
+    return !this.#paused.has(stream) && !stream.isGivenUp;
   }
 
   /** Waits until a batch is added or the next round is due. */
@@ -231,7 +241,7 @@ export class DeferredRetry {
     const batch = await deferred.read(fileNumber);
     if (batch === undefined) return;
     const streams = decodeStreams(batch);
-    const ready = streams.filter(({ key }) => !this.#paused.has(deferred.streams.get(key)!));
+    const ready = streams.filter(({ key }) => this.#isReady(deferred.streams.get(key)!));
     const done = new Set(await this.#send(batch, ready));
     const remaining = streams.filter((stream) => !done.has(stream));
     if (remaining.length === 0) await deferred.remove(fileNumber);
@@ -243,7 +253,6 @@ export class DeferredRetry {
    * stream is limited, so after one the streams are sent individually.
    */
   async #send(batch: Batch, streams: readonly BatchStream[]): Promise<readonly BatchStream[]> {
-    if (this.#isStopped) return [];
     const { deferred, send } = this.#deps;
     const states = streams.map(({ key }) => deferred.streams.get(key)!);
     const rejections = Math.min(...states.map((state) => state.rejections));
@@ -260,7 +269,7 @@ export class DeferredRetry {
       for (const state of states) state.rejections = 0;
       return streams;
     }
-    this.#isStopped = outcome === "stopped";
+    if (outcome === "stopped") for (const state of states) state.isGivenUp = true;
     if (rejections === 0) this.#round = 1;
     for (const state of states) state.rejections++;
     this.#pause(states);

@@ -14,6 +14,7 @@ import { SimDisk } from "../sim/disk.ts";
 import { Random } from "../sim/random.ts";
 import { Batcher } from "./batcher.ts";
 import { readAgentConfig } from "./config/config.ts";
+import { DeferredBatches } from "./deferred-batches.ts";
 import { Entry } from "./entry.ts";
 import { LabelSet } from "./label-set.ts";
 import { Queue } from "./queue.ts";
@@ -64,66 +65,73 @@ for (const { name, tries, metrics, steps } of RECORDED_RUNS) {
   });
 }
 
-test("a forbidden tenant does not block others, and invalid credentials cause no lines to be dropped", async () => {
-  // One batch is queued per listed tenant. The server allows only the tenant "good".
-  for (const { tenants, hasValidCredentials, expectedAccepted, expectedDropped } of [
-    {
-      tenants: ["", "good"],
-      hasValidCredentials: true,
-      expectedAccepted: ["good"],
-      expectedDropped: 1,
-    },
-    {
-      tenants: ["good", "bad", "good", "bad"],
-      hasValidCredentials: true,
-      expectedAccepted: ["good", "good"],
-      expectedDropped: 2,
-    },
-    {
-      tenants: ["good", "bad", "good"],
-      hasValidCredentials: false,
-      expectedAccepted: [],
-      expectedDropped: 0,
-    },
-  ]) {
+for (const status of [401, 403, 404, 500]) {
+  test(`a tenant that gets ${status} does not block others, and keeps its lines`, async () => {
     const clock = new SimClock();
-    const logger = NOOP_LOGGER;
-    const accepted = [] as string[];
-    const queue = await Queue.open(
-      { disk: new SimDisk(), clock, logger, maxBytes: 1 << 20 },
-      () => {},
-    );
-    // This is a snappy block that holds one zero byte.
-    const body = Uint8Array.of(1, 0, 0);
-    for (const tenant of tenants)
-      await queue.put([{ tenant, body, entries: 1, lineBytes: 1 }], new Map());
+    const options = { clock, logger: NOOP_LOGGER, maxBytes: 1 << 20 };
+    const queue = await Queue.open({ ...options, disk: new SimDisk() }, () => {});
+    for (const [index, tenant] of ["good", "bad", "good", "bad", "good"].entries())
+      await queue.put(createBatches(`l${index}`, tenant), new Map());
+    const accepted: string[] = [];
+    let isFixed = false;
     const sender = new Sender({
-      clock,
-      logger,
+      ...options,
       random: new Random(1),
       meter: new Metrics(),
       config: readAgentConfig("clients: [{url: 'http://server/push'}]").clients[0]!,
-      post: async (sent, { tenant }) => {
-        if (!hasValidCredentials || tenant !== "good")
-          return { status: tenant ? 403 : 401, text: "no" };
-        // Empty pushes are the sender's probes for authorised tenants, and do not count.
-        if (snappyDecodeBlock(sent, 10).length > 0) accepted.push(tenant);
+      deferred: await DeferredBatches.open({ ...options, disk: new SimDisk() }),
+      post: async (body, { tenant }) => {
+        if (tenant === "bad" && !isFixed) return { status, text: "no" };
+        accepted.push(readLines(body));
         return { status: 204, text: "" };
       },
     });
     const controller = new AbortController();
-    const running = sender.run(queue, {
-      lastSentSeq: 0,
-      onSent: () => {},
-      signal: controller.signal,
-    });
-    await clock.advance(60_000);
+    const { signal } = controller;
+    const running = Promise.all([
+      sender.run(queue, { lastSentSeq: 0, onSent: () => {}, signal }),
+      sender.retryDeferred(signal),
+    ]);
+    await clock.advance(3_600_000);
+    assert.deepEqual(accepted, ["l0", "l2", "l4"]);
+    isFixed = true;
+    await clock.advance(600_000);
     controller.abort();
     await running;
-    assert.deepEqual(accepted, expectedAccepted);
-    assert.equal(sender.dropped, expectedDropped);
-  }
-});
+    assert.deepEqual(accepted, ["l0", "l2", "l4", "l1", "l3"]);
+  });
+
+  test(`standard input fails if ${status} is the first response, and waits if it comes later`, async () => {
+    const clock = new SimClock();
+    let failsUntilMs = Infinity;
+    const sender = new Sender({
+      clock,
+      logger: NOOP_LOGGER,
+      random: new Random(1),
+      meter: new Metrics(),
+      config: readAgentConfig("clients: [{url: 'http://server/push'}]").clients[0]!,
+      isInteractive: true,
+      post: async () => ({ status: clock.ticksMs() < failsUntilMs ? status : 204, text: "" }),
+    });
+    for (const outageMs of [Infinity, 0, 3_600_000]) {
+      failsUntilMs = clock.ticksMs() + outageMs;
+      const sending = sender.send(createBatches("l1", "shop")[0]!, new AbortController().signal);
+      await clock.advance(7_200_000);
+      assert.deepEqual([await sending, sender.dropped], [true, 1]);
+    }
+  });
+}
+
+function createBatches(line: string, tenant: string) {
+  const batcher = new Batcher();
+  batcher.add(new Entry(LabelSet.from([["__tenant_id__", tenant]]), 1n, line));
+  return batcher.take();
+}
+
+function readLines(body: Uint8Array): string {
+  const text = new TextDecoder("latin1").decode(snappyDecodeBlock(body, 1000));
+  return [...text.matchAll(/l\d/g)].join(",");
+}
 
 /**
  * Queues the batches "l1,l2" and "l3", and responds to successive pushes with `statuses`. Returns
@@ -154,8 +162,7 @@ async function runSender(statuses: readonly number[], dropsRateLimited: boolean)
     logger: NOOP_LOGGER,
     meter,
     post: async (body) => {
-      const text = new TextDecoder("latin1").decode(snappyDecodeBlock(body, 1000));
-      requests.push([...text.matchAll(/l\d/g)].join(","));
+      requests.push(readLines(body));
       return { status: statuses[requests.length - 1] ?? 204, text: "no" };
     },
   });

@@ -1,8 +1,8 @@
 /**
  * Sends queued batches to one server, one at a time. Temporary failures are retried with jittered
- * exponential backoff; after a permanent failure the batch is dropped and counted. A batch that
- * gets 429 while other streams are waiting is deferred (set aside on disk and retried separately).
- * A batch that gets 413 is split in half.
+ * exponential backoff; after a permanent failure the batch is dropped and counted. A batch that the
+ * server keeps refusing while other streams or tenants are waiting is deferred (set aside on disk
+ * and retried separately). A batch that gets 413 is split in half.
  */
 
 import { backoffMs } from "../lib/concurrency/backoff.ts";
@@ -39,7 +39,10 @@ export interface SenderOptions {
   readonly random: Random;
   readonly logger: Logger;
   readonly meter: Meter;
-  /** A user is waiting for the run to end, so a wrong URL or credential is a permanent failure. */
+  /**
+   * A user may be waiting for the run to end, and there is no queue. Until a tenant's first batch is
+   * accepted, its batches are therefore not retried indefinitely.
+   */
   readonly isInteractive?: boolean;
   /** For `-once`: stop instead of retrying indefinitely, and leave the lines queued. */
   readonly isOneShot?: boolean;
@@ -51,7 +54,7 @@ interface Attempt {
   /** The record that the batch belongs to. */
   readonly queuedAt?: { readonly queue: Queue; readonly seq: number };
   /**
-   * Set only when retrying a deferred batch: how often it has been rejected. A further 429 is then
+   * Set only when retrying a deferred batch: how often it has been rejected. A further refusal is then
    * returned to the caller and not retried.
    */
   readonly rejections?: number;
@@ -61,14 +64,12 @@ interface Attempt {
  * The attempts per batch with `-once` or `-stdin`, unless `max_retries` is set. This is promtail's
  * default, and takes about eight minutes.
  */
-export const DEFAULT_ATTEMPTS = 10;
-/** Deferring writes to disk, so a batch is retried in place after its first 429. */
+const DEFAULT_ATTEMPTS = 10;
+/** Deferring writes to disk, so a batch is retried in place after its first refusal. */
 const TRIES_BEFORE_DEFERRING = 2;
 const SPACE_POLL_MS = 100;
 
 const NO_RESPONSE = -1;
-/** How many other tenants are tried to find out whether the credentials work. */
-const MAX_PROBED_TENANTS = 3;
 
 /** No response, a timeout or a rate limit. */
 const TRANSIENT_STATUSES: ReadonlySet<number> = new Set([NO_RESPONSE, 408, 429]);
@@ -77,20 +78,13 @@ const MISCONFIGURED_STATUSES: ReadonlySet<number> = new Set([
   301, 302, 303, 307, 308, 401, 403, 404, 405, 407,
 ]);
 
-/**
- * An empty push, used to test whether a tenant is authorised. The statuses below mean that it is;
- * Loki 3 responds to an empty push with 422.
- */
-const EMPTY_PUSH = Uint8Array.of(0);
-const AUTHORIZED_STATUSES: ReadonlySet<number> = new Set([200, 204, 422]);
-
 export class Sender {
-  /** The tenant of the last accepted batch. */
-  #lastTenant: string | undefined;
+  /** With `isInteractive`, the tenants of which a batch was accepted. */
+  readonly #acceptedTenants = new Set<string>();
   #hasLoggedSplit = false;
   /**
    * The progress of the search for other traffic: up to sequence number `scannedSeq`, the queue
-   * holds only lines of the rate-limited stream or tenant `key`.
+   * holds only lines of the refused stream or tenant `key`.
    */
   #scanProgress: { key: string | undefined; scannedSeq: number } = {
     key: undefined,
@@ -169,7 +163,8 @@ export class Sender {
         return unblocked.length === 0
           ? "sent"
           : await this.#deliver(subBatch(batch, unblocked), attempt);
-      // There is no space to defer the blocked streams, so wait and try again.
+      // There is no space to defer the blocked streams. Wait for it, unless none will become free.
+      this.hasGivenUp ||= deferred.size > 0 && !deferred.isRetrying;
       await clock.sleep(SPACE_POLL_MS, attempt.signal);
     }
     return "stopped";
@@ -177,7 +172,7 @@ export class Sender {
 
   async #deliver(batch: Batch, attempt: Attempt): Promise<Outcome> {
     const { config, logger, meter, isInteractive = false, isOneShot = false } = this.#options;
-    const { signal, queuedAt, rejections } = attempt;
+    const { signal, rejections } = attempt;
     const { host } = config;
     const tenant = batch.tenant || config.tenant;
     const body =
@@ -186,7 +181,6 @@ export class Sender {
         : withExternalLabels(batch.body, config.externalLabels);
     if (rejections === undefined)
       meter.count("promtail_encoded_bytes_total", body.length, { host });
-    let isOtherTenantAccepted = false;
     for (let attempts = 1 + (rejections ?? 0); !this.hasGivenUp; attempts++) {
       const { status, text } = await this.#post({ ...batch, tenant, body }, signal);
       if (signal.aborted && status === NO_RESPONSE) break;
@@ -194,33 +188,33 @@ export class Sender {
       if (status >= 200 && status < 300) return "sent";
       if (status === 413 && batch.entries > 1) return await this.#sendHalves(batch, attempt);
       const fields = { host, status, tenant, error: text };
-      const isDenied = status === 401 || status === 403;
-      const dropsIfMisconfigured = isInteractive || (isDenied && isOtherTenantAccepted);
+      const isMisconfigured = MISCONFIGURED_STATUSES.has(status);
+      const isExhausted =
+        attempts >= DEFAULT_ATTEMPTS && config.http["backoff_config.max_retries"] === undefined;
+      const isUnproven = isInteractive && !this.#acceptedTenants.has(tenant);
       const isRetryable =
-        TRANSIENT_STATUSES.has(status) ||
-        status >= 500 ||
-        (!dropsIfMisconfigured && MISCONFIGURED_STATUSES.has(status));
+        TRANSIENT_STATUSES.has(status) || status >= 500 || (isMisconfigured && !isUnproven);
       if (isRetryable) meter.count("promtail_batch_retries_total", 1, { host, tenant });
-      const isLastAttempt = config.maxAttempts > 0 && attempts >= config.maxAttempts;
+      const isLastAttempt =
+        (config.maxAttempts > 0 && attempts >= config.maxAttempts) || (isUnproven && isExhausted);
       if (!isRetryable || isLastAttempt || (status === 429 && config.dropsRateLimited)) {
         logger.log("error", "final error sending batch", fields);
         this.#countDropped({ ...batch, tenant, body }, status);
         return "dropped";
       }
-      // If another tenant is accepted, this tenant's batch will be dropped. Try once more first,
-      // since the credentials may have been fixed between the two requests.
-      isOtherTenantAccepted =
-        isDenied && (await this.#acceptsOtherTenant(tenant, queuedAt?.queue, signal));
-      if (isOtherTenantAccepted) continue;
-      const isExhausted =
-        attempts >= DEFAULT_ATTEMPTS && config.http["backoff_config.max_retries"] === undefined;
-      if (isOneShot && (MISCONFIGURED_STATUSES.has(status) || isExhausted)) {
+      const scope = findScope(status, text, isExhausted);
+      if (isOneShot && (isMisconfigured || isExhausted)) {
+        // Only this tenant may be refused, so others that are waiting still get their turn.
+        if (
+          isMisconfigured &&
+          (await this.#waitOrDefer(batch, attempt, TRIES_BEFORE_DEFERRING, scope))
+        )
+          return "sent";
         logger.log("error", "giving up, unsent lines stay queued for the next run", fields);
-        this.hasGivenUp = true;
+        this.hasGivenUp ||= rejections === undefined;
         break;
       }
       logger.log("warn", "error sending batch, will retry", fields);
-      const scope = status === 429 ? limitScope(text) : undefined;
       if (scope && rejections !== undefined) return scope;
       this.isFailing = true;
       // A deferred batch is safe on disk, so the queue treats it as sent.
@@ -251,7 +245,7 @@ export class Sender {
     if (status >= 200 && status < 300) {
       meter.count("promtail_sent_bytes_total", body.length, { host });
       meter.count("promtail_sent_entries_total", entries, { host });
-      this.#lastTenant = tenant;
+      if (this.#options.isInteractive) this.#acceptedTenants.add(tenant);
     }
     return result;
   }
@@ -274,7 +268,7 @@ export class Sender {
   }
 
   /**
-   * Waits out the backoff and returns false, or defers the batch and returns true. A rate-limited
+   * Waits out the backoff and returns false, or defers the batch and returns true. A refused
    * batch is deferred only if it holds up other streams or tenants. Otherwise it stays queued,
    * which slows reading down to the server's pace.
    */
@@ -304,7 +298,7 @@ export class Sender {
   }
 
   /**
-   * Resolves with true once the queue holds lines of another stream or tenant than the rate-limited
+   * Resolves with true once the queue holds lines of another stream or tenant than the refused
    * one, or with false if the signal aborts first.
    */
   async #blocksOthers(
@@ -332,27 +326,6 @@ export class Sender {
   }
 
   /**
-   * Checks with empty pushes whether the server accepts another tenant. If so, the credentials work
-   * and only this tenant is denied, so retrying its batch forever would block all the others.
-   */
-  async #acceptsOtherTenant(
-    denied: string,
-    queue: Queue | undefined,
-    signal: AbortSignal,
-  ): Promise<boolean> {
-    const { config, post } = this.#options;
-    const newest = await queue?.waitForRecordAfter(queue.seq - 1, signal);
-    const waiting = newest?.batches.map(({ tenant }) => tenant || config.tenant) ?? [];
-    const otherTenants = [...new Set([this.#lastTenant ?? denied, ...waiting])].filter(
-      (tenant) => tenant !== denied,
-    );
-    for (const tenant of otherTenants.slice(0, MAX_PROBED_TENANTS))
-      if (AUTHORIZED_STATUSES.has((await post(EMPTY_PUSH, { tenant, id: "" }, signal)).status))
-        return true;
-    return false;
-  }
-
-  /**
    * Returns a random delay in a range that doubles (100–200 ms, 200–400 ms, …), up to the maximum.
    */
   #backoffMs(attempts: number): number {
@@ -364,7 +337,11 @@ export class Sender {
   }
 }
 
-/** Loki's message for the tenant-wide limit says "ingestion rate limit". */
-function limitScope(message: string): LimitScope {
-  return /ingestion rate limit/i.test(message) ? "tenant-limited" : "stream-limited";
+/** Returns what a refusal may be limited to, or undefined if everything must wait for the server. */
+function findScope(status: number, text: string, isExhausted: boolean): LimitScope | undefined {
+  // Loki's message for the tenant-wide limit says "ingestion rate limit".
+  if (status === 429)
+    return /ingestion rate limit/i.test(text) ? "tenant-limited" : "stream-limited";
+  const isRefused = MISCONFIGURED_STATUSES.has(status) || (status >= 500 && isExhausted);
+  return isRefused ? "tenant-limited" : undefined;
 }

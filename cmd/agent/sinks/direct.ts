@@ -3,7 +3,7 @@
  * position to resume from, and the writing process can simply be blocked while a push is retried.
  */
 import type { Batch } from "../../../core/agent/batcher.ts";
-import { DEFAULT_ATTEMPTS, Sender } from "../../../core/agent/sender.ts";
+import { Sender } from "../../../core/agent/sender.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { createPushClient, SHUTDOWN_GRACE_MS } from "./push-client.ts";
 import type { Sink, SinkDeps } from "./sink.ts";
@@ -11,21 +11,18 @@ import type { Sink, SinkDeps } from "./sink.ts";
 export function createDirectSink({ config, logger, meter }: SinkDeps): Sink {
   const { clock, random } = runtime;
   const controller = new AbortController();
-  const senders = config.clients.map((client) => {
-    const clientConfig = {
-      ...client,
-      maxAttempts: Number(client.http["backoff_config.max_retries"] ?? DEFAULT_ATTEMPTS),
-    };
-    return new Sender({
-      config: clientConfig,
-      post: createPushClient(clientConfig),
-      clock,
-      random,
-      logger,
-      meter,
-      isInteractive: true,
-    });
-  });
+  const senders = config.clients.map(
+    (client) =>
+      new Sender({
+        config: client,
+        post: createPushClient(client),
+        clock,
+        random,
+        logger,
+        meter,
+        isInteractive: true,
+      }),
+  );
   let lastPut = Promise.resolve(true);
   let unsentLines = 0;
   const send = async (batches: readonly Batch[]) => {

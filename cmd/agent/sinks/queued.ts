@@ -43,7 +43,7 @@ interface SinkState {
   readonly queue: Queue;
   readonly savedPositions: Sink["savedPositions"];
   readonly committed: CommittedPositions;
-  /** For each client, the rate-limited batches that were set aside to be retried later. */
+  /** For each client, the refused batches that were set aside to be retried later. */
   readonly deferred: readonly DeferredBatches[];
   readonly unlock: () => void;
 }
@@ -133,7 +133,7 @@ export class QueuedSink implements Sink {
     return this.#deps.config.clients.some(({ name }, index) => {
       if (this.#senders[index]!.hasGivenUp) return false;
       return (
-        committed.getClientSeq(name) < queue.seq || (awaitsDeferred && deferred[index]!.size > 0)
+        committed.getClientSeq(name) < queue.seq || (awaitsDeferred && deferred[index]!.isRetrying)
       );
     });
   }

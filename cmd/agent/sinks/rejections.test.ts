@@ -68,6 +68,17 @@ for (const status of [401, 429, 503]) {
     }));
 }
 
+test("a -once run delivers other tenants, and leaves a denied one's lines to the next run", () =>
+  withHarness(async ({ logPath, runAgentOnce, server }) => {
+    const config = { scrape: RATE_LIMIT_CASES[1]!.scrape };
+    writeFileSync(logPath, "a1\nb1\nc1\n");
+    server.respond = (_, lines) => response(lines[0]?.line === "a1" ? 403 : 204);
+    assert.match((await runAgentOnce(config)).at(-1)!, /^giving up/);
+    server.respond = () => response(204);
+    await runAgentOnce(config);
+    assert.equal(server.received().join(" "), "b1 c1 a1");
+  }));
+
 test("http_headers are sent, from values, secrets and files", () =>
   withHarness(async ({ folder, logPath, runAgentOnce, server }) => {
     writeFileSync(logPath, "1\n");
