@@ -39,7 +39,11 @@ export interface AgentOptions {
   /** Called as lines are passed to the sink. */
   readonly onProgress?: (lines: number, bytes: number) => void;
   /** Set when the agent runs inside the server, which takes its batches through `post`. */
-  readonly collector?: { readonly post: Post; readonly hooks: readonly CollectorHooks[] };
+  readonly collector?: {
+    readonly post: Post;
+    readonly hooks: readonly CollectorHooks[];
+    readonly maxLineBytes: number;
+  };
 }
 
 interface AgentDeps extends Sources {
@@ -76,7 +80,16 @@ export class Agent {
     };
     const processor = new EntryProcessor(
       jobs.map(({ job }) => job),
-      { config, clock, random, meter, printEntry, put },
+      {
+        config,
+        clock,
+        random,
+        meter,
+        printEntry,
+        put,
+        savedPositions: sink.savedPositions,
+        maxLineBytes: options.collector?.maxLineBytes,
+      },
     );
     try {
       const isBehind = () => sink.isBehind?.() ?? false;

@@ -22,9 +22,11 @@ import { lockFolder } from "../../adapters/sqlite/folder-lock.ts";
 import type { CommittedState } from "../../core/agent/committed-positions.ts";
 import { asString } from "../../core/agent/config/values.ts";
 import {
+  formatUsedTimes,
   type Position,
   parsePositions,
   parseRotatedSource,
+  parseUsedTimes,
   printPositions,
 } from "../../core/agent/positions.ts";
 import { decodeTextFile } from "../../core/config/decode-text-file.ts";
@@ -41,7 +43,9 @@ interface SavedState {
   /** For each client, the sequence number of the last queue record that it has sent. */
   readonly clients: Readonly<Record<string, number>>;
   /** The position of each source. The mark is extra data, such as a file's fingerprint. */
-  readonly sources: Readonly<Record<string, readonly [offset: string, mark: string]>>;
+  readonly sources: Readonly<
+    Record<string, readonly [offset: string, mark: string, usedTimes?: string]>
+  >;
   /** Sources omitted from the positions file because their file was renamed and not recreated. */
   readonly gone: readonly string[];
 }
@@ -95,12 +99,13 @@ export function loadPositions(location: PositionsLocation, logger = NOOP_LOGGER)
   for (const [source, offset] of offsets) {
     const stored = sources[source];
     // A stored mark is valid only for the offset with which it was saved.
-    positions.set(source, { offset, mark: stored?.[0] === offset ? stored[1] : "" });
+    const [, mark = "", usedTimes] = stored?.[0] === offset ? stored : [];
+    positions.set(source, { offset, mark, ...parseUsedTimes(usedTimes) });
   }
   // Add the sources that only `state.json` lists: rotated files, and files that are gone.
-  for (const [source, [offset, mark]] of Object.entries(sources))
+  for (const [source, [offset, mark, usedTimes]] of Object.entries(sources))
     if (parseRotatedSource(source) !== undefined || (unlisted.has(source) && !offsets.has(source)))
-      positions.set(source, { offset, mark });
+      positions.set(source, { offset, mark, ...parseUsedTimes(usedTimes) });
   return { clients: new Map(Object.entries(clients)), positions };
 }
 
@@ -118,7 +123,10 @@ export function savePositions(
   );
   const offsets = new Map(listed.map(([source, { offset }]) => [source, offset]));
   writeAtomically(location.file, printPositions(offsets));
-  const sources = [...positions].map(([source, { offset, mark }]) => [source, [offset, mark]]);
+  const sources = [...positions].map(([source, { offset, mark, usedTimes }]) => [
+    source,
+    usedTimes ? [offset, mark, formatUsedTimes(usedTimes)] : [offset, mark],
+  ]);
   const saved: SavedState = {
     clients: Object.fromEntries(clients),
     sources: Object.fromEntries(sources) as SavedState["sources"],

@@ -1,7 +1,7 @@
 /** A log entry in a pipeline, with the values that stages have extracted from it. */
 import type { Label } from "../model/labels.ts";
 import type { LabelSet } from "./label-set.ts";
-import type { Position } from "./positions.ts";
+import type { Position, UsedTimes } from "./positions.ts";
 
 /**
  * An extracted value. null means that an expression matched nothing; the name still counts as
@@ -20,6 +20,8 @@ export interface Origin {
    * offset.
    */
   readonly start: number;
+  /** Set by the processor: the times of the source's entries that left the pipeline before this one. */
+  usedTimes?: UsedTimes | undefined;
 }
 
 export interface Reader {
@@ -45,6 +47,8 @@ export class Entry {
   labels: LabelSet;
   /** Unix nanoseconds. */
   time: bigint;
+  /** The time that the source gave, which differs from that of its other entries. */
+  readonly sourceTime: bigint;
   /** Invalid UTF-8 bytes are represented as lone surrogates, so that they survive unchanged. */
   line: string;
   metadata: Label[] | undefined;
@@ -61,6 +65,7 @@ export class Entry {
     this.labels = labels;
     this.#initialLabels = labels;
     this.time = time;
+    this.sourceTime = time;
     this.line = line;
     this.origin = origin;
   }

@@ -16,6 +16,25 @@ export interface Position {
    * that tells it apart from a later file with the same name.
    */
   readonly mark: string;
+  /** Set if a stage took the timestamps of earlier lines from their text. */
+  readonly usedTimes?: UsedTimes;
+}
+
+/** A summary of the timestamps that lines were given, so that their repeats can avoid them. */
+export interface UsedTimes {
+  readonly latestNs: bigint;
+  /** The furthest that a line was moved from its own time. */
+  readonly maxShiftNs: bigint;
+}
+
+export function formatUsedTimes({ latestNs, maxShiftNs }: UsedTimes): string {
+  return `${latestNs} ${maxShiftNs}`;
+}
+
+/** Returns the property to spread into a position. */
+export function parseUsedTimes(text = ""): Pick<Position, "usedTimes"> {
+  const [, latest, maxShift] = /^(-?\d+) (\d+)$/.exec(text) ?? [];
+  return latest ? { usedTimes: { latestNs: BigInt(latest), maxShiftNs: BigInt(maxShift!) } } : {};
 }
 
 /** Recorded for a source that will not be read again, to remove its saved position. */

@@ -20,7 +20,9 @@ import type { Lines } from "./entry-writer.ts";
 import type { LabelSet } from "./label-set.ts";
 import { Limits } from "./limits.ts";
 import type { Pipeline } from "./pipeline.ts";
-import type { Position } from "./positions.ts";
+import type { Position, UsedTimes } from "./positions.ts";
+import { RepeatedLines } from "./repeated-lines.ts";
+import { splitLine } from "./split-line.ts";
 
 /**
  * Hands batches and their source positions to the sink, which handles calls in order. Resolves with
@@ -37,6 +39,9 @@ export interface ProcessorOptions {
   readonly random: Random;
   readonly meter: Meter;
   readonly put: Put;
+  readonly savedPositions?: ReadonlyMap<string, Position>;
+  /** The server's limit on a line, if it is known. A longer line is sent in pieces. */
+  readonly maxLineBytes?: number | undefined;
   /** Set for a dry run. Entries are passed to this callback for printing and are not batched. */
   readonly printEntry?: ((entry: Entry) => void) | undefined;
 }
@@ -75,6 +80,10 @@ function smallest(values: readonly number[]): number | undefined {
   return values.length > 0 ? Math.min(...values) : undefined;
 }
 
+function withUsedTimes(position: Position, usedTimes: UsedTimes | undefined): Position {
+  return usedTimes === undefined ? position : { ...position, usedTimes };
+}
+
 export class EntryProcessor {
   readonly #options: ProcessorOptions;
   readonly #jobs: readonly Job[];
@@ -86,6 +95,7 @@ export class EntryProcessor {
   readonly #input = new ChangeNotifier();
   /** Positions that have not been flushed yet. */
   #positions = new Map<string, Position>();
+  #repeatedLines: RepeatedLines;
   #oldestUnflushedMs: number | undefined;
   #nextTime = 0n;
   #timeoutsPausedUntilMs = 0;
@@ -105,6 +115,7 @@ export class EntryProcessor {
     this.#batchWaitMs =
       smallest(clients.map((client) => client.batchWaitMs)) ?? DEFAULT_BATCH_WAIT_MS;
     this.#limits = new Limits(options.config, options);
+    this.#repeatedLines = new RepeatedLines(options.savedPositions);
   }
 
   /**
@@ -123,6 +134,22 @@ export class EntryProcessor {
     if (job.collector !== undefined && entry.time < job.collector.sinceNs) return;
     job.collector?.observe(entry);
     job.pipeline.run(entry, this.#deliver);
+    const { origin } = entry;
+    if (origin) origin.usedTimes = this.#repeatedLines.getUsedTimes(origin.reader.source);
+  }
+
+  /**
+   * Processes the entries of one received push. Only repeats within it are moved, because its
+   * sender may send it again.
+   */
+  processPush(job: Job, entries: Iterable<Entry>): void {
+    const repeatedLines = this.#repeatedLines;
+    this.#repeatedLines = new RepeatedLines();
+    try {
+      for (const entry of entries) this.process(job, entry);
+    } finally {
+      this.#repeatedLines = repeatedLines;
+    }
   }
 
   /**
@@ -250,12 +277,27 @@ export class EntryProcessor {
 
   /** Receives the entries that leave a pipeline. */
   readonly #deliver = (entry: Entry): void => {
-    const { clock, printEntry } = this.#options;
+    const { clock, printEntry, maxLineBytes = Infinity } = this.#options;
     if (!this.#limits.admit(entry, this.#batcher)) return;
+    const { line, time } = entry;
     if (printEntry !== undefined) printEntry(entry);
-    else this.#batcher.add(entry);
+    // A UTF-16 code unit takes at most three bytes, so a short line need not be measured.
+    else if (3 * line.length <= maxLineBytes) this.#addToBatch(entry, time === entry.sourceTime);
+    else {
+      const pieces = splitLine(line, maxLineBytes);
+      for (const [index, piece] of pieces.entries()) {
+        entry.line = piece;
+        entry.time = time + BigInt(index);
+        this.#addToBatch(entry, pieces.length === 1 && time === entry.sourceTime);
+      }
+    }
     this.#oldestUnflushedMs ??= clock.ticksMs();
   };
+
+  #addToBatch(entry: Entry, hasUniqueTime: boolean): void {
+    if (!hasUniqueTime) this.#repeatedLines.separate(entry);
+    this.#batcher.add(entry);
+  }
 
   /**
    * Removes and returns the positions to flush. If a stage still buffers a line of a source, the
@@ -264,11 +306,13 @@ export class EntryProcessor {
   #takePositions(): Map<string, Position> {
     const positions = this.#positions;
     this.#positions = new Map();
+    for (const [source, position] of positions)
+      positions.set(source, withUsedTimes(position, this.#repeatedLines.getUsedTimes(source)));
     const buffered = this.#jobs.flatMap(({ pipeline }) => [...pipeline.bufferedEntries()]);
     const origins = buffered
       .flatMap(({ origin }) => origin ?? [])
       .sort((a, b) => a.start - b.start);
-    for (const { reader, start } of origins) {
+    for (const { reader, start, usedTimes } of origins) {
       const { source } = reader;
       const position = positions.get(source);
       // A source that is back in `#positions` has already been rewound to its earliest buffered
@@ -277,7 +321,7 @@ export class EntryProcessor {
       const safePosition = reader.positionAt(start);
       if (safePosition === undefined) continue;
       this.#positions.set(source, position);
-      positions.set(source, safePosition);
+      positions.set(source, withUsedTimes(safePosition, usedTimes));
     }
     return positions;
   }

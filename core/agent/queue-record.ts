@@ -7,7 +7,7 @@
 import { ProtoReader, ProtoWriter } from "../lib/bytes/proto.ts";
 import { ByteWriter } from "../lib/bytes/writer.ts";
 import type { Batch } from "./batcher.ts";
-import type { Position } from "./positions.ts";
+import { formatUsedTimes, type Position, parseUsedTimes } from "./positions.ts";
 
 export interface QueueRecord {
   readonly seq: number;
@@ -16,7 +16,7 @@ export interface QueueRecord {
 }
 
 const RECORD_FIELD = { seq: 1, position: 2, batch: 3 };
-const POSITION_FIELD = { source: 1, offset: 2, mark: 3 };
+const POSITION_FIELD = { source: 1, offset: 2, mark: 3, usedTimes: 4 };
 const BATCH_FIELD = { tenant: 1, entries: 2, lineBytes: 3, body: 4, id: 5 };
 const WIRE_TYPE_LENGTH_DELIMITED = 2;
 
@@ -29,10 +29,12 @@ const TEXT = new ByteWriter();
 export function encodeRecord({ seq, positions, batches }: QueueRecord): Uint8Array[] {
   OUT.reset();
   OUT.raw(new ProtoWriter().uint(RECORD_FIELD.seq, seq).take());
-  for (const [source, { offset, mark }] of positions) {
+  for (const [source, { offset, mark, usedTimes }] of positions) {
     MESSAGE.reset();
     writeStringField(MESSAGE, POSITION_FIELD.source, source);
     writeStringField(MESSAGE, POSITION_FIELD.offset, offset);
+    // Version 1 allows a reader to take the last unknown field for the mark, so the mark comes last.
+    if (usedTimes) writeStringField(MESSAGE, POSITION_FIELD.usedTimes, formatUsedTimes(usedTimes));
     writeStringField(MESSAGE, POSITION_FIELD.mark, mark);
     writeFieldHeader(OUT, RECORD_FIELD.position, MESSAGE.size);
     OUT.raw(MESSAGE.view());
@@ -90,12 +92,14 @@ function readPosition(reader: ProtoReader): [string, Position] {
   let source = "";
   let offset = "";
   let mark = "";
+  let usedTimes = "";
   while (reader.next()) {
     if (reader.number === POSITION_FIELD.source) source = reader.string();
     else if (reader.number === POSITION_FIELD.offset) offset = reader.string();
+    else if (reader.number === POSITION_FIELD.usedTimes) usedTimes = reader.string();
     else mark = reader.string();
   }
-  return [source, { offset, mark }];
+  return [source, { offset, mark, ...parseUsedTimes(usedTimes) }];
 }
 
 function readBatch(reader: ProtoReader): Batch {

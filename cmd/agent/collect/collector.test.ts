@@ -268,15 +268,22 @@ test(
     }),
 );
 
-test("lines and status belong to the collector's tenant, and rejected lines are reported", () =>
+test("lines and status belong to the collector's tenant, a long line is split, and rejected lines are reported", () =>
   withHost(async (host) => {
     host.docker.start("web");
-    host.docker.write("web", `kept\n${"x".repeat(2000)}\n`);
-    const tenant = ["-auth.enabled", "--collect.tenant=shop", "-distributor.max-line-size=1KB"];
+    host.docker.write("web", `kept\n${`${"é".repeat(1100)}\n`.repeat(2)}`);
+    const longName = "a".repeat(101);
+    host.docker.start(longName);
+    host.docker.write(longName, "rejected\n");
+    const limits = ["-distributor.max-line-size=1001", "-validation.max-length-label-value=100"];
+    const tenant = ["-auth.enabled", "--collect.tenant=shop", ...limits];
     await host.start(["--collect=docker", "--collect=./absent.log", ...tenant]);
-    await host.expectLines(["kept"]);
+    await host.expectLines([
+      "kept",
+      ...[500, 500, 100, 500, 500, 100].map((size) => "é".repeat(size)),
+    ]);
     await until("the error is known", async () => "last_error" in (await host.getStatus()));
-    assert.match((await host.getStatus()).last_error!.message, /Max entry size/i);
+    assert.match((await host.getStatus()).last_error!.message, /label value too long/i);
     assert.deepEqual(await host.getStatus("bank"), { sources: [] });
     assert.match(host.readLog(), /no file matches yet.*absent\.log/);
   }));

@@ -53,7 +53,11 @@ export async function startCollector(
     config: buildAgentConfig(jobs, folder, limits),
     logger: errors,
     meter: new Metrics(AGENT_FAMILIES),
-    collector: { post, hooks },
+    collector: {
+      post,
+      hooks,
+      maxLineBytes: (!limits.maxLineSizeTruncate && limits.maxLineSize) || Infinity,
+    },
   });
   const controller = new AbortController();
   let hasFailed = false;

@@ -170,3 +170,18 @@ test("a second agent with the same positions file fails to start", () =>
       ),
     ),
   ));
+
+test("equal lines of one second stay distinct across runs, and get the same times when read again", () =>
+  withHarness(async ({ folder, logPath, runAgentOnce, server }) => {
+    const scrape = `pipeline_stages: [regex: {expression: "(?P<t>.+)"}, timestamp: {source: t, format: Unix}]`;
+    for (let run = 0; run < 3; run++) {
+      appendFileSync(logPath, "1000\n1000\n");
+      if (run === 1) renameSync(logPath, `${logPath}.1`);
+      await runAgentOnce({ scrape });
+    }
+    for (const name of ["positions.yaml", "positions.yaml.queue"])
+      rmSync(`${folder}/${name}`, { recursive: true });
+    await runAgentOnce({ scrape });
+    const shifts = server.lines.map(({ time }) => Number(time - 1_000_000_000_000n));
+    assert.deepEqual(shifts, [0, 1, 2, 3, 4, 5, 0, 1]);
+  }));

@@ -69,3 +69,19 @@ test("a duplicate batch is forwarded once", () =>
       { source },
     );
   }));
+
+test("repeats within a push get distinct times, and the same push gets the same times again", () =>
+  withHarness(async ({ withAgent, expectLines, server }) => {
+    const push = { streams: [PUSH.streams[0], PUSH.streams[0]] };
+    await withAgent(
+      async (running) => {
+        for (const _ of [1, 2]) await post(`${getListenAddress(running)}/loki/api/v1/push`, push);
+        await expectLines("pushed", "pushed", "pushed", "pushed");
+      },
+      { source },
+    );
+    assert.deepEqual(
+      server.lines.map(({ time }) => time),
+      [5n, 6n, 5n, 6n],
+    );
+  }));

@@ -149,22 +149,22 @@ log {
   );
 }
 
-test("an invalid message is counted, and the messages around it are delivered", () =>
+test("text without a priority is kept, and continues the message before it", () =>
   withHarness(async ({ folder, withAgent, expectLines, server }) => {
     await withAgent(
       async (running) => {
         const socket = connect(Number(getListenAddress(running).split(":")[1]), "127.0.0.1");
-        // An RFC 5424 message with structured data, a line without a priority, and a minimal
-        // message.
-        socket.end('<14>1 2026-01-02T03:04:05Z - - - - [a@1 b="c"] l1\nhello?\n<14>l2');
-        await expectLines("l1", "l2");
-        assert.match(running.meter.print(), /promtail_syslog_target_parsing_errors_total 1\n/);
+        const long = "z".repeat(12_000);
+        socket.end(`plain\n<14>1 2026-01-02T03:04:05Z - - - - [a@1 b="c"] l1\nl1\n<14>${long}`);
+        await expectLines("plain", "l1", "l1", long);
+        assert.match(running.meter.print(), /promtail_syslog_target_parsing_errors_total 2\n/);
       },
       { source: buildSourceConfig("tcp", folder, "label_structured_data: true") },
     );
-    assert.deepEqual(server.received('sd_a_1_b="c"'), ["l1"]);
+    assert.deepEqual(server.received('sd_a_1_b="c"'), ["l1", "l1"]);
     // This is l1's own timestamp, 2026-01-02T03:04:05Z.
-    assert.equal(server.lines[0]!.time, 1767323045_000_000_000n);
+    const times = server.lines.filter(({ line }) => line === "l1").map(({ time }) => time);
+    assert.deepEqual(times, [1767323045_000_000_000n, 1767323045_000_000_001n]);
   }));
 
 test("with a CA, a sender without a certificate is rejected", { skip: WITHOUT_OPENSSL }, () =>

@@ -12,7 +12,11 @@ import { asMillis, asString } from "../../../core/agent/config/values.ts";
 import { Entry } from "../../../core/agent/entry.ts";
 import type { LabelSet } from "../../../core/agent/label-set.ts";
 import { SyslogFrames } from "../../../core/agent/sources/syslog-frames.ts";
-import { parseSyslog } from "../../../core/agent/sources/syslog-message.ts";
+import {
+  parseSyslog,
+  type SyslogMessage,
+  wrapPlainText,
+} from "../../../core/agent/sources/syslog-message.ts";
 import { createTimeParser } from "../../../core/agent/stages/timestamp.ts";
 import { relabelEntry } from "../../../core/agent/target.ts";
 import type { Item } from "../../../core/config/value.ts";
@@ -31,16 +35,15 @@ const MAX_CACHE_SIZE = 4096;
 const MAX_WAITING_BYTES = 16 << 20;
 /** The estimated memory overhead of each waiting datagram. */
 const DATAGRAM_COST_BYTES = 512;
-const DEFAULT_MAX_MESSAGE_BYTES = 8192;
-const WARNING_INTERVAL_MS = 10_000;
+/** Text without a priority that comes later than this does not continue the message before it. */
+const CONTINUATION_MS = 10_000;
 const HOST_LABEL = "__syslog_connection_hostname";
 
 export async function openSyslog(deps: JobSourceDeps): Promise<Source> {
   const { job, scrape, processor, logger, meter } = deps;
   const { settings, labels } = scrape.syslog!;
-  const maxMessageBytes =
-    Math.max(0, Number(settings["max_message_length"])) || DEFAULT_MAX_MESSAGE_BYTES;
-  const handleMessage = createMessageHandler(deps);
+  const maxMessageBytes = Math.max(0, Number(settings["max_message_length"]));
+  const createHandler = createMessageHandlers(deps);
   const resolveSender = createSenderResolver(deps);
   const controller = new AbortController();
   const connections = new Set<Promise<void>>();
@@ -48,12 +51,12 @@ export async function openSyslog(deps: JobSourceDeps): Promise<Source> {
   let waitingBytes = 0;
   const readConnection = async (chunks: AsyncIterable<Uint8Array>, peer: string) => {
     const frames = new SyslogFrames(maxMessageBytes);
-    const senderLabels = await resolveSender(peer);
+    const handleMessage = createHandler(await resolveSender(peer));
     for await (const chunk of chunks) {
-      for (const message of frames.add(chunk)) handleMessage(message, senderLabels);
+      for (const message of frames.add(chunk)) handleMessage(message);
       await processor.waitForCapacity(job, controller.signal);
     }
-    for (const message of frames.end()) handleMessage(message, senderLabels);
+    for (const message of frames.end()) handleMessage(message);
   };
   const { address, close } = await listenSyslog(settings, {
     onError: (error) =>
@@ -71,8 +74,8 @@ export async function openSyslog(deps: JobSourceDeps): Promise<Source> {
       const messages = SyslogFrames.splitDatagram(bytes, maxMessageBytes);
       waitingBytes += cost;
       datagramsProcessed = datagramsProcessed.then(async () => {
-        const senderLabels = await resolveSender(peer);
-        for (const message of messages) handleMessage(message, senderLabels);
+        const handleMessage = createHandler(await resolveSender(peer));
+        for (const message of messages) handleMessage(message);
         await processor.waitForCapacity(job, controller.signal);
         waitingBytes -= cost;
       });
@@ -96,7 +99,8 @@ export async function openSyslog(deps: JobSourceDeps): Promise<Source> {
   };
 }
 
-function createMessageHandler({ job, scrape, processor, clock, meter, logger }: JobSourceDeps) {
+/** Returns a function that creates the handler of one connection's or datagram's messages. */
+function createMessageHandlers({ job, scrape, processor, clock, meter }: JobSourceDeps) {
   const { settings, labels: staticLabels } = scrape.syslog!;
   const isOn = (name: string) => settings[name] === true;
   const keepsTime = isOn("use_incoming_timestamp");
@@ -104,22 +108,7 @@ function createMessageHandler({ job, scrape, processor, clock, meter, logger }: 
     ? createTimeParser("Jan _2 15:04:05", localZone(), clock)
     : () => undefined;
   const labelCache = new Map<string, LabelSet | undefined>();
-  let nextWarningMs = 0;
-  return (text: string, senderLabels: readonly Label[]): void => {
-    const message = parseSyslog(text, parseRfc3164Time);
-    if (message === undefined) {
-      meter.count("promtail_syslog_target_parsing_errors_total", 1);
-      if (clock.ticksMs() < nextWarningMs) return;
-      nextWarningMs = clock.ticksMs() + WARNING_INTERVAL_MS;
-      const error = `got ${JSON.stringify(text.slice(0, 40))}, want a priority such as <13> in front`;
-      logger.log("warn", "error parsing syslog stream", {
-        job: job.name,
-        // The sender's first label is its IP address.
-        from: senderLabels[0]![1],
-        error,
-      });
-      return;
-    }
+  const processMessage = (message: SyslogMessage, text: string, senderLabels: readonly Label[]) => {
     const line = isOn("use_rfc5424_message") ? text : message.text;
     meter.count(`promtail_syslog_${line === "" ? "empty_messages" : "target_entries"}_total`, 1);
     const messageLabels = [
@@ -136,10 +125,23 @@ function createMessageHandler({ job, scrape, processor, clock, meter, logger }: 
       );
     const labels = labelCache.get(key);
     if (labels === undefined || line === "") return;
-    processor.process(
-      job,
-      new Entry(labels, (keepsTime ? message.time : undefined) ?? processor.nextTimestamp(), line),
-    );
+    const entry = new Entry(labels, processor.nextTimestamp(), line);
+    if (keepsTime) entry.time = message.time ?? entry.time;
+    processor.process(job, entry);
+  };
+  return (senderLabels: readonly Label[]) => {
+    // The sender's first label is its IP address.
+    const address = senderLabels[0]![1];
+    let previous: { readonly message: SyslogMessage; readonly atMs: number } | undefined;
+    return (text: string): void => {
+      const message = parseSyslog(text, parseRfc3164Time);
+      const atMs = clock.ticksMs();
+      if (message !== undefined) previous = { message, atMs };
+      else meter.count("promtail_syslog_target_parsing_errors_total", 1);
+      const recent =
+        previous && atMs - previous.atMs < CONTINUATION_MS ? previous.message : undefined;
+      processMessage(message ?? wrapPlainText(text, address, recent), text, senderLabels);
+    };
   };
 }
 

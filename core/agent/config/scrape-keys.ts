@@ -84,7 +84,7 @@ const SYSLOG: readonly KeyDefinition[] = [
   ["use_incoming_timestamp", "bool", "false", ""],
   ["use_rfc5424_message", "bool", "false", ""],
   ["syslog_format", "string", "", ""],
-  ["max_message_length", "int", "8192", ""],
+  ["max_message_length", "int", "0", ""],
   ...under("tls_config", TLS),
 ];
 

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
+import { Random } from "../../sim/random.ts";
 import { DockerLogs } from "./docker-logs.ts";
 import { JournalExport } from "./journal-export.ts";
 import { SyslogFrames } from "./syslog-frames.ts";
@@ -63,6 +64,21 @@ test("SyslogFrames handles octet counts and newlines, and truncates long message
   );
   assert.deepEqual(SyslogFrames.splitDatagram(utf8("<1>a\n b\0"), 20), ["<1>a\n b"]);
   assert.deepEqual(SyslogFrames.splitDatagram(utf8("<1>a\n<1>b"), 20), ["<1>a", "<1>b"]);
+});
+
+test("without a limit, SyslogFrames yields all of a long message, in pieces of whole characters", () => {
+  const random = new Random(1);
+  for (const size of [12_000, 249_996, 249_998, 250_000, 700_000]) {
+    const message = `<1>${"é".repeat(size / 2)}`;
+    const bytes = utf8(`${size + 3} ${message}${message}\n<2>next\n${message}`);
+    const frames = new SyslogFrames(0);
+    const pieces: string[] = [];
+    for (let start = 0; start < bytes.length; )
+      pieces.push(...frames.add(bytes.subarray(start, (start += random.int(1, 100_000)))));
+    pieces.push(...frames.end());
+    assert.ok(pieces.join("") === `${message}${message}<2>next${message}`);
+    assert.equal(pieces.length, 1 + 3 * Math.ceil((size + 3) / 249_999));
+  }
 });
 
 test("JournalExport decodes text and binary fields, and withholds an incomplete entry", () => {

@@ -83,7 +83,7 @@ export function pushReceiver(
           const streams = await decode(body, options);
           requireLabels(streams, scrape);
           await processor.waitForCapacity(job, request.signal);
-          for (const stream of streams) processStream(stream, options);
+          processor.processPush(job, createEntries(streams, options));
           if (!(await processor.sync())) throw new Unavailable("the agent is stopping");
         }),
       );
@@ -103,24 +103,27 @@ function requireLabels(streams: readonly ReceivedStream[], scrape: ScrapeConfig)
     throw new BadRequest("at least one label pair is required per stream (loki_push_api.labels)");
 }
 
-function processStream(
-  { labels: streamLabels, rows }: ReceivedStream,
-  { job, scrape, processor }: ReceiverOptions,
-): void {
+function* createEntries(
+  streams: readonly ReceivedStream[],
+  { scrape, processor }: ReceiverOptions,
+): Generator<Entry> {
   const { labels: staticLabels, settings } = scrape.pushApi!;
-  const labels = relabelEntry(new Map([...streamLabels, ...staticLabels]), scrape.relabel);
-  if (labels === undefined) return;
-  const times = settings["use_incoming_timestamp"] === true ? rows.times : [];
-  const now = processor.nextTimestamp(rows.rows);
-  for (let row = 0; row < rows.rows; row++) {
-    const line = rawText(rows.text.subarray(rows.starts[row], rows.ends[row]));
-    const entry = new Entry(labels, times[row] ?? now + BigInt(row), line);
-    const namesAndValues = pairsToStrings(getRowPairs(rows.metadata, row));
-    if (namesAndValues.length > 0)
-      entry.metadata = namesAndValues.flatMap((name, index): Label[] =>
-        index % 2 ? [] : [[name, namesAndValues[index + 1]!]],
-      );
-    processor.process(job, entry);
+  for (const { labels: streamLabels, rows } of streams) {
+    const labels = relabelEntry(new Map([...streamLabels, ...staticLabels]), scrape.relabel);
+    if (labels === undefined) continue;
+    const times = settings["use_incoming_timestamp"] === true ? rows.times : [];
+    const now = processor.nextTimestamp(rows.rows);
+    for (let row = 0; row < rows.rows; row++) {
+      const line = rawText(rows.text.subarray(rows.starts[row], rows.ends[row]));
+      const entry = new Entry(labels, now + BigInt(row), line);
+      entry.time = times[row] ?? entry.time;
+      const namesAndValues = pairsToStrings(getRowPairs(rows.metadata, row));
+      if (namesAndValues.length > 0)
+        entry.metadata = namesAndValues.flatMap((name, index): Label[] =>
+          index % 2 ? [] : [[name, namesAndValues[index + 1]!]],
+        );
+      yield entry;
+    }
   }
 }
 

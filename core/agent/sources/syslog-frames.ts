@@ -3,22 +3,27 @@
  * starts with its length, as in `9 <13>hello`.
  */
 import { rawText } from "../../lib/bytes/raw-text.ts";
+import { findPieceEnd } from "../split-line.ts";
 import { ReadBuffer } from "./read-buffer.ts";
 
 const NEWLINE = 10;
 const CARRIAGE_RETURN = 13;
 /** The longest length prefix, including the space and `<`. */
 const MAX_PREFIX_BYTES = 11;
+/** A longer message is yielded in pieces, which stay below Loki's default limit on a line. */
+const PIECE_BYTES = 250_000;
 
 export class SyslogFrames {
   readonly #maxBytes: number;
+  readonly #truncates: boolean;
   readonly #buffer = new ReadBuffer();
-  /** The rest of a truncated message to discard: a byte count, or everything up to the newline. */
-  #toSkip: number | "line" = 0;
+  /** The rest of a long message: a byte count, or everything up to the newline. */
+  #rest: number | "line" = 0;
 
-  /** Messages longer than the given size are truncated. */
+  /** Messages longer than `maxBytes` are truncated, unless it is 0. */
   constructor(maxBytes: number) {
-    this.#maxBytes = maxBytes;
+    this.#maxBytes = maxBytes || PIECE_BYTES;
+    this.#truncates = maxBytes > 0;
   }
 
   /** Consumes a chunk and yields the messages that it completes. */
@@ -31,7 +36,8 @@ export class SyslogFrames {
   /** Returns the final, unterminated message at the end of the stream, if there is one. */
   end(): string[] {
     const buffer = this.#buffer;
-    buffer.take(parseLengthPrefix(buffer.bytes)?.start ?? 0);
+    if (this.#rest === 0) buffer.take(parseLengthPrefix(buffer.bytes)?.start ?? 0);
+    else if (this.#truncates) return [];
     return decodeMessage(buffer.take(this.#maxBytes));
   }
 
@@ -44,40 +50,27 @@ export class SyslogFrames {
       (byte, offset) => byte === NEWLINE && /^<\d+>/.test(peekText(bytes, offset + 1)),
     );
     if (!hasSeveralMessages && parseLengthPrefix(bytes) === undefined)
-      return decodeMessage(bytes.subarray(0, maxBytes));
+      return decodeMessage(bytes.subarray(0, maxBytes || Infinity));
     const frames = new SyslogFrames(maxBytes);
     return [...frames.add(bytes), ...frames.end()];
   }
 
-  #skipRestOfPreviousMessage(): void {
-    const buffer = this.#buffer;
-    if (this.#toSkip !== "line") {
-      this.#toSkip -= buffer.take(this.#toSkip).length;
-      return;
-    }
-    const newline = buffer.bytes.indexOf(NEWLINE);
-    buffer.take(newline < 0 ? buffer.bytes.length : newline + 1);
-    if (newline >= 0) this.#toSkip = 0;
-  }
-
-  /** Returns undefined if the next message is incomplete. */
+  /** Returns undefined if the next message or piece is incomplete. */
   #readMessage(): Uint8Array | undefined {
-    this.#skipRestOfPreviousMessage();
     const buffer = this.#buffer;
     const limit = this.#maxBytes;
-    const { bytes } = buffer;
-    const prefix = parseLengthPrefix(bytes);
-    if (prefix !== undefined) {
-      const size = Math.min(prefix.size, limit);
-      if (bytes.length < prefix.start + size) return undefined;
-      this.#toSkip = prefix.size - size;
-      return buffer.take(prefix.start + size).subarray(prefix.start);
-    }
-    const end = bytes.indexOf(NEWLINE);
-    if (end < 0 && bytes.length < Math.max(limit, MAX_PREFIX_BYTES)) return undefined;
-    // The next call discards the newline and any text beyond the limit.
-    this.#toSkip = "line";
-    return buffer.take(end < 0 ? limit : Math.min(end, limit));
+    const isRest = this.#rest !== 0;
+    const prefix = isRest ? undefined : parseLengthPrefix(buffer.bytes);
+    const bytes = buffer.bytes.subarray(prefix?.start ?? 0);
+    const counted = prefix?.size ?? (this.#rest || "line");
+    const size = counted === "line" ? bytes.subarray(0, limit + 1).indexOf(NEWLINE) : counted;
+    const isLast = size >= 0 && size <= limit;
+    if (bytes.length < (isLast ? size : Math.max(limit + 1, MAX_PREFIX_BYTES))) return undefined;
+    const end = isLast ? size : findPieceEnd(bytes, limit);
+    buffer.take((prefix?.start ?? 0) + end + (isLast && counted === "line" ? 1 : 0));
+    if (isLast) this.#rest = 0;
+    else this.#rest = counted === "line" ? counted : counted - end;
+    return bytes.subarray(0, isRest && this.#truncates ? 0 : end);
   }
 }
 

@@ -28,6 +28,7 @@ const FIELDS = ["severity", "facility", "hostname", "app_name", "proc_id", "msg_
 
 /** The priority, such as `<34>`, is the index of the facility times 8 plus that of the severity. */
 const MAX_PRIORITY = 191;
+const USER_NOTICE = 13;
 
 /** Captures the timestamp, host, application, process ID and message ID. */
 const RFC5424_HEADER = /^1 (\S+) (\S+) (\S+) (\S+) (\S+) /;
@@ -68,6 +69,20 @@ export function parseSyslog(
     time,
     text: rest.slice(timePrefix.length + tagPrefix.length),
   };
+}
+
+/**
+ * Makes a message of text without a priority. After another message on its connection, it is the
+ * rest of that message. Otherwise it gets the priority that RFC 3164 §4.3.3 asks of a relay, and the
+ * sender's address as its host.
+ */
+export function wrapPlainText(
+  text: string,
+  address: string,
+  previous: SyslogMessage | undefined,
+): SyslogMessage {
+  const first = { labels: buildLabels(USER_NOTICE, [address]), data: [], time: undefined };
+  return { ...(previous ?? first), text };
 }
 
 /** `headerValues` are the host, application, process ID and message ID. "-" marks an absent one. */
