@@ -35,7 +35,8 @@ export interface AlertQueueDeps extends SendDeps {
 
 const MAX_BATCH_SIZE = 64;
 const BACKOFF = { minMs: 500, maxMs: 10_000 };
-const MAX_RETRY_AFTER_MS = 3_600_000;
+/** A receiver's mistake must not silence alerts for long, and a further 429 costs little. */
+const MAX_RETRY_AFTER_MS = 300_000;
 
 export class AlertQueue {
   /** May be replaced by a target with the same URL and format. */

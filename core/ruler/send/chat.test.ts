@@ -1,5 +1,6 @@
 /** Tests the messages that a ruler sends to mocks of chat services. Times are simulated seconds. */
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { type ChatName, ChatService } from "../../../fixtures/ruler/chat-services.ts";
 import { lineAt, RulerHarness, type RunningRuler } from "../../../fixtures/ruler/harness.ts";
@@ -7,6 +8,7 @@ import { ZERO_MS } from "../../../fixtures/ruler/receivers.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { Random } from "../../sim/random.ts";
 import { createTestNotification } from "./alert-message.ts";
+import { createTemplateFormat } from "./body-template.ts";
 import { CHAT_FORMATS } from "./chat-formats.ts";
 
 const RULE = {
@@ -154,6 +156,25 @@ test("after a 429 the ruler waits as told, and then sends both changes in order"
   assert.deepEqual([health, lastError], ["ok", "bad response status 429: rate_limited"]);
 });
 
+for (const [path, retryAfter, seconds] of [
+  ["/api/webhooks/1/token", "20000", 20],
+  ["/api/v10/webhooks/1/token", "20", 20],
+  ["/hook", new Date(ZERO_MS + 30_000).toUTCString(), 20],
+  ["/hook", "86400", 300],
+] as const) {
+  test(`a Retry-After of ${retryAfter} from ${path} delays a message by ${seconds} s`, async () => {
+    const { harness, start } = setUp("discord");
+    const timesMs: number[] = [];
+    harness.post = async () => {
+      const status = timesMs.push(harness.clock.nowMs()) === 1 ? 429 : 200;
+      return new Response("", { status, headers: { "Retry-After": retryAfter } });
+    };
+    await start({ webhook_url: `http://chat.test${path}`, alertmanager_url: "", remote_write: {} });
+    await harness.advanceTo(400);
+    assert.equal(Math.round((timesMs[1]! - timesMs[0]!) / 1000), seconds);
+  });
+}
+
 test("messages that wait while their groups move to another ruler are sent once", async () => {
   const { harness, chat, start } = setUp("slack");
   const names = ["A", "B", "C", "D", "E", "F"];
@@ -193,4 +214,21 @@ test("a chat service's rejection of the default body is reported with the remedy
     assert.match(alertmanager.lastError, /DNS/);
     assert.match(webhook.lastError, /400: invalid_payload; .* set ruler.webhook_format$/);
   }
+});
+
+test("the manual's templates give Teams a card and Google Chat only text, in which logs cannot mention", () => {
+  const page = readFileSync(new URL("../../../docs/notifications.md", import.meta.url), "utf8");
+  const lines = `<users/all> "${"語".repeat(20_000)}`;
+  const notification = createTestNotification(0, [["alertname", "A"]], "https://logs.example/");
+  notification.alert.lines = lines;
+  const [teams, google] = [...page.matchAll(/webhook_template: >-\n(.*?)```/gs)].map(([, text]) => {
+    const { body } = createTemplateFormat(text!, "application/json").encode([notification], "t");
+    assert.ok(utf8(body).length < 28_000);
+    return JSON.parse(body);
+  });
+  const { body, actions } = teams.attachments[0].content;
+  assert.match(body[0].inlines[0].text, /^Firing: A.*<users\/all> "語/s);
+  assert.equal(actions[0].url, "https://logs.example/");
+  assert.deepEqual(Object.keys(google), ["text"]);
+  assert.match(google.text, /^```\nFiring: A.*<\u200busers\/all>.*```\nhttps:\/\/logs.example\/$/s);
 });

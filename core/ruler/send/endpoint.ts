@@ -93,7 +93,7 @@ export async function deliver(
         if (ok) return undefined;
         const text = `bad response status ${status}: ${status < 400 ? "redirects are not followed" : excerpt}`;
         const isRetryable = status >= 500 || status === 429 || status === 408;
-        const retryAfterMs = 1000 * Number(response.headers.get("retry-after"));
+        const retryAfterMs = readRetryAfterMs(endpoint.url, response.headers, clock);
         return { status, text, isRetryable, ...(retryAfterMs > 0 && { retryAfterMs }) };
       },
     );
@@ -104,6 +104,19 @@ export async function deliver(
       isRetryable: !(error instanceof BadRequest),
     };
   }
+}
+
+/** Discord's URLs without a version use its API v6, whose `Retry-After` is in milliseconds. */
+const DISCORD_V6_PATH = /^\/api\/(?:v[67]\/)?webhooks\/\d+\//;
+
+function readRetryAfterMs(url: string, headers: Headers, clock: Clock): number {
+  const text = headers.get("retry-after") ?? "";
+  const wait = Number(text);
+  if (Number.isNaN(wait)) return Date.parse(text) - clock.nowMs();
+  // A web page comes from the proxy in front of Discord, which counts in seconds.
+  const isWebPage = /^text\/html/i.test(headers.get("content-type") ?? "");
+  if (isWebPage || !DISCORD_V6_PATH.test(new URL(url).pathname)) return 1000 * wait;
+  return Math.max(wait, 1000 * (Number(headers.get("x-ratelimit-reset-after")) || 0));
 }
 
 /** Reads a short body to its end, so that the connection can be reused. */
