@@ -134,7 +134,7 @@ export async function readRange(
 
 const SMALL_RANGE_BYTES = 1 << 20;
 
-async function readFrom(
+export async function readFrom(
   file: FileHandle,
   offset: number,
   size: number,

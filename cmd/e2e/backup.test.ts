@@ -3,19 +3,23 @@ import assert from "node:assert/strict";
 import { cp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { STORED_ROUNDS } from "../../fixtures/stored/mid-merge/lines.ts";
+import {
+  type Batch,
+  STORED_ROUNDS,
+  UNFLUSHED_BATCHES,
+} from "../../fixtures/stored/mid-merge/lines.ts";
 import { inFolder, lokits } from "../testing/process.ts";
 
 const STORE = join(import.meta.dirname, "../../fixtures/stored/mid-merge-0.4.0/chunks");
 
-test("a backup verifies, has every stored line, and is never overwritten", async () => {
+test("a backup verifies, has every line, and is never overwritten", async () => {
   await inFolder(async (folder) => {
     const backUp = () => lokits(["compact", "backup", "--store", STORE, "--to", folder]);
     assert.match((await backUp()).stdout, /written; the backup is complete\n$/);
     const repeated = await backUp();
     assert.notEqual(repeated.code, 0);
     assert.match(repeated.stderr, /the target is not empty/);
-    await assertWhole(folder);
+    await assertWhole(folder, UNFLUSHED_BATCHES);
   });
 });
 
@@ -35,7 +39,7 @@ function verify(store: string) {
   return lokits(["compact", "verify", "--store", store, "--grace", "0s"]);
 }
 
-async function assertWhole(store: string): Promise<void> {
+async function assertWhole(store: string, unflushed: readonly Batch[] = []): Promise<void> {
   assert.match((await verify(store)).stdout, /no problems found/);
   const range = ["--from=2025-06-01T00:00:00Z", "--to=2025-06-11T00:00:00Z", "--limit=0"];
   const { stdout } = await lokits([
@@ -48,6 +52,8 @@ async function assertWhole(store: string): Promise<void> {
     "raw",
     ...range,
   ]);
-  const expected = STORED_ROUNDS.flat().flatMap(({ lines }) => lines.map(([, line]) => line));
+  const expected = [...STORED_ROUNDS.flat(), ...unflushed].flatMap(({ lines }) =>
+    lines.map(([, line]) => line),
+  );
   assert.deepEqual(stdout.trimEnd().split("\n").sort(), expected.sort());
 }

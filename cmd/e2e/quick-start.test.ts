@@ -20,8 +20,8 @@ test("an old log can be ingested and searched, and common mistakes print a hint"
       assert.equal((await run(["query", "-i", "lease", "-o", "raw", ...range])).stdout, line);
       assert.match((await run(["delete", "list"])).stderr, /compactor\.retention_enabled/);
       // Nothing is flushed yet, so the lines are only in the WAL.
-      const { stderr: hint } = await lokits(["query", "up", "--store", "lokits-data"], { cwd });
-      assert.match(hint, /lokits wal-replay \S+wal/);
+      const stored = await lokits(["query", "Lease", "--store=lokits-data", "-o", "raw"], { cwd });
+      assert.equal(stored.stdout, line);
     } finally {
       await server.stop("SIGKILL");
     }

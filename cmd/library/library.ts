@@ -34,16 +34,14 @@ export async function openBucket(
   address: string,
   { tenant, configFile, onWarning, strict }: Api.BucketOptions = {},
 ): Promise<Api.Logs> {
-  const { runQuery } = await openRemoteSource(
-    {
-      kind: "bucket",
-      store: toText(address),
-      config: toText(configFile),
-      tenant: toText(tenant),
-    },
-    { isStrict: strict !== false },
-  );
-  return createLogs((query) => runQuery(toRemoteQuery(query)), onWarning);
+  const location = { store: toText(address), config: toText(configFile), tenant: toText(tenant) };
+  const open = () =>
+    openRemoteSource({ kind: "bucket", ...location }, { isStrict: strict !== false });
+  let source = await open();
+  return createLogs(async (query) => {
+    if (await source.isOutdated?.()) source = await open();
+    return await source.runQuery(toRemoteQuery(query));
+  }, onWarning);
 }
 
 export function openServer(url: string, options: Api.ServerOptions = {}): Api.Logs {

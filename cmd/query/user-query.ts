@@ -76,6 +76,8 @@ export interface RemoteSource extends QuerySource {
   get(path: string, params: URLSearchParams, signal?: AbortSignal): Promise<unknown>;
   /** Replaces missing bounds with this source's defaults. */
   resolveWindow(window: Window): Promise<{ start: bigint; end: bigint }>;
+  /** Whether a bucket's server has other unflushed lines now than when the source was opened. */
+  isOutdated?(): Promise<boolean>;
 }
 
 /** Builds a query for all lines of a window, oldest first. */

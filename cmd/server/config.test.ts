@@ -18,7 +18,7 @@ import { NOOP_LOGGER } from "../../core/ports/logger.ts";
 import { querierSources } from "../../core/server/settings/querier-sources.ts";
 import { memoryLimit } from "../platform/memory.ts";
 import { openBucket, openBuckets } from "../stores/open-buckets.ts";
-import { openStoresFromConfigFile, type PeriodStore } from "../stores/store-config.ts";
+import { openServerStores, type PeriodStore } from "../stores/store-config.ts";
 import { UsageError } from "../terminal/flags.ts";
 import { loadSettings } from "./config.ts";
 
@@ -92,11 +92,14 @@ test("-verify-config checks the Helm chart's configuration without opening its s
 test("an unsupported or incomplete store is rejected with the reason", async () => {
   // The chart's S3 store opens, and uses "plain" (unencoded) chunk keys. The second argument would
   // override the store's URL.
-  const helmChart = await openStoresFromConfigFile(fixturePath("seed-rendered.yaml"), undefined);
+  const helmChart = await openServerStores(
+    { config: fixturePath("seed-rendered.yaml") },
+    undefined,
+  );
   assert.equal(helmChart.stores[0]?.form, "plain");
   const assertRejected = async (change: [string, string], message: string) => {
     const file = await writeConfig((SCHEMA + FILESYSTEM_STORAGE).replace(...change));
-    await assert.rejects(openStoresFromConfigFile(file, undefined), { message });
+    await assert.rejects(openServerStores({ config: file }, undefined), { message });
   };
   await assertRejected(
     ["object_store: filesystem", "object_store: swift"],
@@ -120,9 +123,9 @@ test("an unsupported or incomplete store is rejected with the reason", async () 
   );
 });
 
-test("openStoresFromConfigFile() returns the configured store and schema", async () => {
-  const { schema, stores } = await openStoresFromConfigFile(
-    fixturePath("push-limits.yaml"),
+test("openServerStores() returns the configured store and schema", async () => {
+  const { schema, stores } = await openServerStores(
+    { config: fixturePath("push-limits.yaml") },
     undefined,
   );
   const [{ form, indexPrefix, periods = [] }, ...others] = stores as [PeriodStore];
@@ -131,9 +134,9 @@ test("openStoresFromConfigFile() returns the configured store and schema", async
   assert.equal(schema[0]?.fromMs, Date.UTC(2020, 0, 1));
 });
 
-test("openStoresFromConfigFile() keeps the file's schema when the store URL is overridden", async () => {
-  const { schema } = await openStoresFromConfigFile(
-    fixturePath("seed-rendered.yaml"),
+test("openServerStores() keeps the file's schema when the store URL is overridden", async () => {
+  const { schema } = await openServerStores(
+    { config: fixturePath("seed-rendered.yaml") },
     "file:///tmp/nowhere",
   );
   assert.equal(schema[0]?.indexPrefix, "loki_index_");
@@ -150,7 +153,7 @@ storage_config:
   aws: {s3: "inmemory:///x"}
   named_stores: {filesystem: {cold: {directory: ./cold}}}
 `;
-  const { schema, stores } = await openStoresFromConfigFile(await writeConfig(text), undefined);
+  const { schema, stores } = await openServerStores({ config: await writeConfig(text) }, undefined);
   assert.equal(schema.length, 5);
   assert.deepEqual(
     stores.map(({ form, periods = [], indexPrefix }) => [
@@ -176,17 +179,19 @@ storage_config:
 
 test("shared_store keeps the index apart from the chunks", async () => {
   const shared = `storage_config: {filesystem: {directory: ./data}, aws: {s3: "inmemory:///x"}, tsdb_shipper: {shared_store: s3}}\n`;
-  const [store] = (await openStoresFromConfigFile(await writeConfig(SCHEMA + shared), undefined))
-    .stores;
+  const [store] = (
+    await openServerStores({ config: await writeConfig(SCHEMA + shared) }, undefined)
+  ).stores;
   assert.ok(store?.indexObjects !== undefined && store.indexObjects !== store.objects);
   const same = `storage_config: {filesystem: {directory: ./data}, tsdb_shipper: {shared_store: filesystem}}\n`;
-  const [sameStore] = (await openStoresFromConfigFile(await writeConfig(SCHEMA + same), undefined))
-    .stores;
+  const [sameStore] = (
+    await openServerStores({ config: await writeConfig(SCHEMA + same) }, undefined)
+  ).stores;
   assert.equal(sameStore?.indexObjects, undefined);
 });
 
 async function readIndexPrefix(text: string): Promise<string | undefined> {
-  return (await openStoresFromConfigFile(await writeConfig(text), undefined)).stores[0]
+  return (await openServerStores({ config: await writeConfig(text) }, undefined)).stores[0]
     ?.indexPrefix;
 }
 
@@ -261,7 +266,7 @@ test("object_prefix puts every object of a bucket below a folder", async () => {
   const text = (kind: string) =>
     SCHEMA.replace("filesystem", kind) +
     `storage_config: {object_prefix: loki/, aws: {s3: "inmemory:///x"}, filesystem: {directory: d}}\n`;
-  const { stores } = await openStoresFromConfigFile(await writeConfig(text("s3")), undefined);
+  const { stores } = await openServerStores({ config: await writeConfig(text("s3")) }, undefined);
   const { put } = VolatileObjectStore.prototype;
   const keys: string[] = [];
   // Record the key that reaches the underlying store.
@@ -275,10 +280,13 @@ test("object_prefix puts every object of a bucket below a folder", async () => {
     VolatileObjectStore.prototype.put = put;
   }
   assert.deepEqual(keys, ["loki/a"]);
-  await assert.rejects(openStoresFromConfigFile(await writeConfig(text("filesystem")), undefined), {
-    message:
-      "not implemented yet: object_prefix in a folder, only in a bucket; filesystem has loki/",
-  });
+  await assert.rejects(
+    openServerStores({ config: await writeConfig(text("filesystem")) }, undefined),
+    {
+      message:
+        "not implemented yet: object_prefix in a folder, only in a bucket; filesystem has loki/",
+    },
+  );
 });
 
 test("querierSources() honours query_store_only and query_ingester_only", () => {

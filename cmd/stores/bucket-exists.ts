@@ -2,9 +2,7 @@
  * Checks that a `--store` address holds Loki data, so that a mistyped path is an error instead of
  * looking like an empty bucket.
  */
-import { existsSync } from "node:fs";
 import { stat } from "node:fs/promises";
-import { basename, dirname, join } from "node:path";
 import { STATE_PREFIX } from "../../core/storage/compactor/keys.ts";
 import { readChunkName } from "../../core/storage/repair/chunk-name.ts";
 import type { PeriodStore } from "./store-config.ts";
@@ -21,19 +19,9 @@ export async function assertBucketExists(stores: readonly PeriodStore[]): Promis
   throw new Error(problems.join("; "));
 }
 
-/**
- * Returns a hint if the path belongs to a server's data directory. Users often mistake that
- * directory for the bucket, or look in the bucket for lines that are not flushed yet.
- */
-function dataDirectoryHint({ folder }: PeriodStore): string {
-  if (folder === undefined) return "";
-  const directory = basename(folder) === "chunks" ? dirname(folder) : folder;
-  const wal = join(directory, "wal");
-  if (!existsSync(wal)) return "";
-  return `
-${directory} is a server's data directory. Its bucket is ${join(directory, "chunks")}.
-Lines that are not flushed yet are in the write-ahead log: query the running
-server, or print them with: lokits wal-replay ${wal}`;
+function dataDirectoryHint({ dataDir }: PeriodStore): string {
+  if (dataDir === undefined) return "";
+  return `; if the server of ${dataDir} uses another store, name it with --store or --config.file`;
 }
 
 /** Throws if a store's path is unusable. A missing folder is fine, since it will be created. */

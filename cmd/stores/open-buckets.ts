@@ -6,6 +6,7 @@
  * several, because each schema period may use a different store.
  */
 
+import type { Config } from "../../core/config/config.ts";
 import type { LimitsProvider } from "../../core/model/limits.ts";
 import type { Schema } from "../../core/model/schema.ts";
 import type { Logger } from "../../core/ports/logger.ts";
@@ -18,19 +19,19 @@ import { runtime } from "../platform/runtime.ts";
 import { UsageError } from "../terminal/flags.ts";
 import { assertBucketExists, assertCanBeWritten } from "./bucket-exists.ts";
 import { COMMAND_LIMITS } from "./command-limits.ts";
+import { openCommandStore } from "./data-directory.ts";
 import { createCliSegmentSettings } from "./segment-settings.ts";
-import { openStore } from "./store.ts";
 import {
   type ConfiguredStore,
-  openStoresFromConfigFile,
+  describesServer,
+  openServerStores,
   type PeriodStore,
+  type ServerFlags,
 } from "./store-config.ts";
 
-export interface OpenBucketOptions {
+export interface OpenBucketOptions extends ServerFlags {
   /** The value of `--store`: a path or a bucket URL. */
   readonly store: string | undefined;
-  /** The path of the configuration file. */
-  readonly config: string | undefined;
   /** Overrides how the configuration file is read. */
   readonly readConfig?: ((path: string) => Promise<string>) | undefined;
   readonly logger: Logger;
@@ -93,7 +94,7 @@ export interface ServerBucketDeps {
 
 /** Gives a command the buckets of a server's stores, which are already open. */
 export function createServerBuckets(
-  { stores, schema, unsupportedPeriods }: ConfiguredStore,
+  { stores, schema, unsupportedPeriods }: Omit<ConfiguredStore, "setTelemetry">,
   deps: ServerBucketDeps,
 ): Buckets {
   return new Buckets(
@@ -108,7 +109,8 @@ async function withSchema(bucket: Bucket): Promise<{ bucket: Bucket; schema: Sch
   return { bucket: bucket.withSchema(schema), schema };
 }
 
-interface Stores {
+export interface Stores {
+  readonly config?: Config;
   /** Whether the configuration enables index segments, which let queries skip chunks. */
   readonly usesSegments?: boolean;
   readonly stores: readonly PeriodStore[];
@@ -125,17 +127,14 @@ async function openStores(options: OpenBucketOptions): Promise<Stores> {
 }
 
 /** Opens the stores without checking their contents. */
-export async function resolveStores({
-  store,
-  config,
-  readConfig,
-}: Pick<OpenBucketOptions, "store" | "config" | "readConfig">): Promise<Stores> {
-  if (config !== undefined) return await openStoresFromConfigFile(config, store, readConfig);
+export async function resolveStores(options: Omit<OpenBucketOptions, "logger">): Promise<Stores> {
+  const { store, readConfig } = options;
+  if (describesServer(options)) return await openServerStores(options, store, readConfig);
   if (store === undefined) throw new UsageError("--store or --config.file is required");
-  return { stores: [{ ...(await openStore(store)), indexPrefix: "index/" }] };
+  return { stores: [{ ...(await openCommandStore(store)), indexPrefix: "index/" }] };
 }
 
-function createCommandBucket(
+export function createCommandBucket(
   store: PeriodStore,
   schema: Schema | undefined,
   { logger }: OpenBucketOptions,

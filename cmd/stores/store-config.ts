@@ -5,7 +5,7 @@
  */
 
 import type { Config } from "../../core/config/config.ts";
-import { loadConfig } from "../../core/config/load.ts";
+import { type LoadOptions, loadConfig } from "../../core/config/load.ts";
 import type { Item } from "../../core/config/value.ts";
 import { BadRequest } from "../../core/model/errors.ts";
 import type { Schema, SchemaPeriod } from "../../core/model/schema.ts";
@@ -23,13 +23,13 @@ import type { StoreCallTracker } from "../../core/storage/store/objects/shutdown
 import { runtime } from "../platform/runtime.ts";
 import { readTextFile } from "../platform/text-file.ts";
 import { readOrigin } from "./bucket-origin.ts";
+import { type CommandStore, openCommandStore } from "./data-directory.ts";
 import { checkStoreName, openNamedStore } from "./named-store.ts";
 import { STORE_PROVIDERS } from "./providers.ts";
 import type { OpenedStore, StoreTelemetry } from "./remote-opener.ts";
-import { openStore } from "./store.ts";
 
 /** One of the stores of a schema. */
-export interface PeriodStore extends OpenedStore {
+export interface PeriodStore extends CommandStore {
   /** The schema periods in this store; defaults to all. */
   readonly periods?: ReadonlySet<SchemaPeriod>;
   /** The key prefix of index tables. */
@@ -73,33 +73,57 @@ export function wrapStores(
   return { ...storage, stores };
 }
 
-/** Opens a configuration file's buckets. `store` overrides the location and keeps the schema. */
-export async function openStoresFromConfigFile(
-  configFile: string,
+/** The flags with which a command describes a server, as `serve` takes them. */
+export interface ServerFlags {
+  /** The path of the configuration file. */
+  readonly config: string | undefined;
+  readonly dataDir?: string | undefined;
+  readonly retention?: string | undefined;
+}
+
+export function describesServer({ config, dataDir, retention }: ServerFlags): boolean {
+  return (config ?? dataDir ?? retention) !== undefined;
+}
+
+export function toLoadOptions(
+  { config, dataDir, retention }: ServerFlags,
+  readFile: LoadOptions["readFile"] = readTextFile,
+): LoadOptions {
+  const flags = Object.entries({ "config.file": config, "data-dir": dataDir, retention });
+  const args = flags.flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, value]));
+  return { args, readFile, env: process.env };
+}
+
+/** Opens a server's buckets. `store` overrides the location and keeps the schema. */
+export async function openServerStores(
+  flags: ServerFlags,
   store: string | undefined,
   read = readTextFile,
-): Promise<ConfiguredStore & { readonly usesSegments: boolean }> {
-  const options = { args: ["-config.file", configFile], readFile: read, env: process.env };
+): Promise<ConfiguredStore & { readonly usesSegments: boolean; readonly config: Config }> {
+  const options = toLoadOptions(flags, read);
   let { config, isDefaultServer } = await loadConfig(options);
   if (isDefaultServer) {
     // The server may have adopted the schema that it found in the bucket.
     const { objects } =
-      store === undefined ? (await openConfigured(config)).stores[0]! : await openStore(store);
+      store === undefined
+        ? (await openConfigured(config)).stores[0]!
+        : await openCommandStore(store);
     const detectedPeriods = (await readOrigin(objects))?.periods ?? [];
     if (detectedPeriods.length > 0)
       ({ config } = await loadConfig({ ...options, detectedPeriods }));
   }
   const usesSegments = config.bool("storage_config.index_segments");
-  if (store === undefined) return { ...(await openConfigured(config)), usesSegments };
+  if (store === undefined) return { ...(await openConfigured(config)), usesSegments, config };
   const schema = readSchemaConfig(config);
   const indexPrefix = resolveIndexPrefix(config, config.items("schema_config.configs").at(-1));
   const unsupportedPeriods = findUnreadablePeriods(config);
   return {
     schema,
     unsupportedPeriods,
-    stores: [{ ...(await openStore(store)), indexPrefix }],
+    stores: [{ ...(await openCommandStore(store)), indexPrefix }],
     setTelemetry: () => {},
     usesSegments,
+    config,
   };
 }
 

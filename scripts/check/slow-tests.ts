@@ -67,6 +67,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "cmd/client/requests.test.ts",
   "cmd/client/tls.test.ts",
   "cmd/e2e/backup.test.ts",
+  "cmd/e2e/unflushed-lines.test.ts",
   "cmd/e2e/windows-rules.test.ts",
   "cmd/e2e/accepted-configs.test.ts",
   "cmd/e2e/admin.test.ts",

@@ -5,7 +5,7 @@ import { pluralize } from "../../../core/lib/text/pluralize.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { type BackupReport, backUp } from "../../../core/storage/compactor/backup.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { openBucket, openNamedBuckets } from "../../stores/open-buckets.ts";
+import { openBucket } from "../../stores/open-buckets.ts";
 import { UsageError } from "../../terminal/flags.ts";
 import { Progress } from "../../terminal/progress.ts";
 import {
@@ -18,6 +18,7 @@ import {
   QUIET_ARGS,
   runInterruptible,
 } from "./bucket-tools.ts";
+import { NOT_ALL_LINES, openCopySource } from "./copy-source.ts";
 import { loadAppliedDeletes } from "./store-state.ts";
 
 const args: ArgsDef = {
@@ -35,12 +36,14 @@ export const command = defineCommand({
     name: "compact backup",
     description: `Make a consistent copy of a bucket, even while servers use it
 
-The copy has every line that was flushed before the start. Repeat an
-interrupted command to continue it. Exit code 1 when an object of the source is
-missing or damaged. To restore, copy the backup to an empty bucket.
+The copy has the rules, and every line that was flushed before the start. If the
+server's data directory is on this machine, it has the unflushed lines too.
+Repeat an interrupted command to continue it. Exit code 1 when an object of the
+source is missing or damaged. To restore, copy the backup to an empty bucket.
 
 Examples:
-  lokits compact backup --store lokits-data/chunks --to /backup/monday
+  lokits compact backup --data-dir lokits-data --to /backup/monday
+  lokits compact backup --data-dir lokits-data --store s3://logs --to s3://backup/monday
   lokits compact backup --store /backup/monday --to restored/chunks`,
   },
   args,
@@ -52,12 +55,12 @@ async function backup(rawArgs: readonly string[], signal: AbortSignal): Promise<
   const address = flags.text("to");
   if (!address) throw new UsageError("--to is required: an empty folder or bucket");
   const logger = NOOP_LOGGER;
-  const location = { store: flags.text("store"), config: flags.text("config.file") };
-  const sources = await openNamedBuckets({ ...location, logger, mustExist: true });
-  const { objects, chunks } = sources[0]!.bucket;
-  if (sources.some(({ bucket }) => bucket.objects !== objects || bucket.indexObjects !== objects))
-    throw new UsageError("the configuration has several stores: copy each with --store");
   await assertTargetOutsideSource(flags, address);
+  const source = await openCopySource(flags);
+  const buckets = source.buckets.all;
+  const { objects, chunks } = buckets[0]!;
+  if (buckets.some((bucket) => bucket.objects !== objects || bucket.indexObjects !== objects))
+    throw new UsageError("the configuration has several stores: copy each with --store");
   const target = await openBucket({ store: address, config: undefined, logger });
   const progress = new Progress("backup", { quiet: flags.isEnabled("quiet"), unit: "objects" });
   const printRecord = createReportWriter(flags, progress);
@@ -65,8 +68,9 @@ async function backup(rawArgs: readonly string[], signal: AbortSignal): Promise<
     ...runtime,
     objects,
     chunks,
-    indexes: sources.map(({ bucket }) => ({ store: objects, prefix: bucket.indexPrefix })),
-    sourceName: sources[0]!.name,
+    indexes: buckets.map((bucket) => ({ store: objects, prefix: bucket.indexPrefix })),
+    sourceName: source.names[0]!,
+    earlierFindings: source.findings,
     target: target.objects,
     logger,
     signal,
@@ -75,11 +79,13 @@ async function backup(rawArgs: readonly string[], signal: AbortSignal): Promise<
     onFinding: (finding) =>
       printRecord(finding, `${finding.kind}  ${finding.key}  ${finding.what}`),
   }).finally(() => progress.done());
-  await printRecord({ kind: "report", ...report }, formatSummary(report));
+  const { hasAllLines } = source;
+  await printRecord({ kind: "report", ...report, hasAllLines }, formatSummary(report, hasAllLines));
   return report.findings > 0 ? 1 : 0;
 }
 
-function formatSummary({ chunks, indexFiles, unindexed, bytes, findings }: BackupReport): string {
+function formatSummary(report: BackupReport, hasAllLines: boolean): string {
+  const { chunks, indexFiles, unindexed, bytes, findings } = report;
   const clauses = [
     `${pluralize(chunks, "chunk")} and ${pluralize(indexFiles, "index file")}, ${formatByteCount(bytes)} written`,
   ];
@@ -87,8 +93,7 @@ function formatSummary({ chunks, indexFiles, unindexed, bytes, findings }: Backu
     clauses.push(
       `${pluralize(unindexed, "chunk")} in no index: a pass or compact rebuild indexes those that are needed`,
     );
-  clauses.push(
-    findings > 0 ? `${pluralize(findings, "object")} missing or damaged` : "the backup is complete",
-  );
+  if (findings > 0) clauses.push(`${pluralize(findings, "object")} missing or damaged`);
+  else clauses.push(hasAllLines ? "the backup is complete" : NOT_ALL_LINES);
   return clauses.join("; ");
 }

@@ -11,6 +11,7 @@ import { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { INTERRUPTED, onStop } from "../../platform/stop-signals.ts";
 import { isInsideBucket } from "../../stores/nested-buckets.ts";
 import { openBucket, openNamedBuckets, resolveStores } from "../../stores/open-buckets.ts";
+import type { ServerFlags } from "../../stores/store-config.ts";
 import { type Flags, type FlagsOptions, parseFlags, UsageError } from "../../terminal/flags.ts";
 import { Output, print } from "../../terminal/output.ts";
 import type { Progress } from "../../terminal/progress.ts";
@@ -25,8 +26,17 @@ export const REPORT_ARGS: ArgsDef = {
   },
 };
 
+export const DATA_DIR_ARGS: ArgsDef = {
+  "data-dir": {
+    type: "string",
+    description: "The server's data directory, as for serve",
+    valueHint: "DIR",
+  },
+};
+
 export const BUCKET_ARGS: ArgsDef = {
   store: { type: "string", description: "The bucket", valueHint: "BUCKET" },
+  ...DATA_DIR_ARGS,
   "config.file": {
     type: "string",
     description: "Loki's configuration, instead of --store or for its schema",
@@ -46,6 +56,15 @@ export const RESUME_ARGS: ArgsDef = {
     valueHint: "FILE",
   },
 };
+
+/** Reads the flags that say where the logs are. */
+export function readLocation(flags: Flags): ServerFlags & { readonly store: string | undefined } {
+  return {
+    store: flags.text("store"),
+    config: flags.text("config.file"),
+    dataDir: flags.text("data-dir"),
+  };
+}
 
 export function dropSubcommandName(rawArgs: readonly string[]): string[] {
   return rawArgs.slice(1);
@@ -98,10 +117,8 @@ export async function assertTenantsExist(
 
 /** Throws if the target of a copy is inside its source, where it would duplicate every line. */
 export async function assertTargetOutsideSource(flags: Flags, address: string): Promise<void> {
-  const store = flags.text("store");
-  const config = flags.text("config.file");
   const [target] = (await resolveStores({ store: address, config: undefined })).stores;
-  for (const source of (await resolveStores({ store, config })).stores) {
+  for (const source of (await resolveStores(readLocation(flags))).stores) {
     if (!(await isInsideBucket(target!, source))) continue;
     throw new UsageError(
       `--to ${target!.name} is the bucket ${source.name} itself, or is inside it`,
@@ -110,11 +127,7 @@ export async function assertTargetOutsideSource(flags: Flags, address: string): 
 }
 
 export async function openBucketFromFlags(flags: Flags, logger: Logger): Promise<Bucket> {
-  const store = flags.text("store");
-  const config = flags.text("config.file");
-  if (store === undefined && config === undefined)
-    throw new UsageError("--store or --config.file is required");
-  return await openBucket({ store, config, logger, mustExist: true });
+  return await openBucket({ ...readLocation(flags), logger, mustExist: true });
 }
 
 /**
@@ -130,9 +143,8 @@ export async function forEachBucket(
     allowsSharedStore = false,
   }: { tenants?: readonly string[]; allowsSharedStore?: boolean } = {},
 ): Promise<number> {
-  const location = { store: flags.text("store"), config: flags.text("config.file") };
   const namedBuckets = await openNamedBuckets({
-    ...location,
+    ...readLocation(flags),
     logger: NOOP_LOGGER,
     mustExist: true,
   });

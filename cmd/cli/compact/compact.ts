@@ -3,7 +3,7 @@ import { type ArgsDef, type CommandContext, type CommandDef, defineCommand } fro
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { openBuckets } from "../../stores/open-buckets.ts";
 import { parseFlags, UsageError } from "../../terminal/flags.ts";
-import { command as passCommand } from "./pass.ts";
+import { command as passCommand, readPassLocation } from "./pass.ts";
 
 const SUBCOMMANDS: Record<string, () => Promise<CommandDef>> = {
   inspect: async () => (await import("./inspect.ts")).command,
@@ -39,10 +39,7 @@ async function runCheckedPass(context: CommandContext): Promise<unknown> {
       `unknown subcommand "${subcommand}", want one of ${names}, or none for one pass`,
     );
   }
-  const store = flags.text("store");
-  const config = flags.text("config.file");
-  if (store !== undefined || config !== undefined)
-    await openBuckets({ store, config, logger: NOOP_LOGGER, mustExist: true });
+  await openBuckets({ ...readPassLocation(flags), logger: NOOP_LOGGER, mustExist: true });
   return await passCommand.run?.(context);
 }
 

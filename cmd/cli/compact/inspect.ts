@@ -11,7 +11,12 @@ import { inspectIndex } from "../../../core/storage/repair/inspect-index.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
 import { Output } from "../../terminal/output.ts";
-import { BUCKET_ARGS, dropSubcommandName, openBucketFromFlags } from "./bucket-tools.ts";
+import {
+  BUCKET_ARGS,
+  dropSubcommandName,
+  openBucketFromFlags,
+  readLocation,
+} from "./bucket-tools.ts";
 import {
   chunkToJson,
   formatBlockLines,
@@ -70,7 +75,7 @@ async function inspect(rawArgs: readonly string[]): Promise<number> {
 type ReadObject = (key: string) => Promise<{ name: string; bytes: Uint8Array } | undefined>;
 
 async function createReader(flags: Flags): Promise<ReadObject> {
-  if (flags.text("store") === undefined && flags.text("config.file") === undefined) {
+  if (Object.values(readLocation(flags)).every((value) => value === undefined)) {
     return async (path) => ({ name: path, bytes: new Uint8Array(await readFile(path)) });
   }
   const { objects } = await openBucketFromFlags(flags, NOOP_LOGGER);

@@ -26,12 +26,13 @@ import {
   createReportWriter,
   dropSubcommandName,
   formatByteCount,
-  openBucketFromFlags,
   parseSubcommandFlags,
   QUIET_ARGS,
   RESUME_ARGS,
+  readLocation,
   runInterruptible,
 } from "./bucket-tools.ts";
+import { NOT_ALL_LINES, openCopySource } from "./copy-source.ts";
 import { migrateIndexes } from "./migrate-index.ts";
 import { ResumeFile } from "./resume-file.ts";
 import { isStoreShared, loadAppliedDeletes, loadDeletes } from "./store-state.ts";
@@ -87,10 +88,11 @@ export const command = defineCommand({
     name: "compact migrate",
     description: `Copy a bucket, optionally changing encoding, schema, tenants or time range
 
-Servers may keep running. The copy has every line that was flushed before the
-start, except those of delete requests. Lines are counted on both sides; exit
-code 1 when any could not be read. An interrupted run can be repeated; with
---resume it skips finished work.
+Servers may keep running. The copy has the rules, and every line that was flushed
+before the start, except those of delete requests. If the server's data directory
+is on this machine, it has the unflushed lines too. Lines are counted on both
+sides; exit code 1 when any could not be read. An interrupted run can be repeated;
+with --resume it skips finished work.
 
 --index tsdb instead converts a boltdb-shipper or boltdb index in place, and verifies it before deleting the
 old files. It is safe to interrupt. At the end it prints the new schema_config.
@@ -120,7 +122,12 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
   };
   if (bounds.from >= bounds.to)
     throw new UsageError(`--from ${window.from} is not before --to ${window.to}`);
-  const source = await openBucketFromFlags(flags, NOOP_LOGGER);
+  const { buckets, names, findings, hasAllLines } = await openCopySource(flags);
+  if (names.length > 1)
+    throw new UsageError(
+      `the configuration has periods in ${names.join(", ")}: select one with --store`,
+    );
+  const source = buckets.all[0]!;
   await assertTargetOutsideSource(flags, destination.address);
   await assertTenantsExist([source], [...(tenants?.keys() ?? [])]);
   const target = await openBucket({
@@ -132,8 +139,7 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
   const encoding = flags.text("chunk-encoding") as EncodingName | undefined;
   const resume = new ResumeFile<MigrateState>(flags.text("resume"), {
     tool: "migrate",
-    store: flags.text("store"),
-    config: flags.text("config.file"),
+    ...readLocation(flags),
     target: destination.address,
     encoding,
     schema: schema.map(({ schema: version }) => version),
@@ -149,6 +155,7 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
     objects: source.objects,
     chunks: source.chunks,
     indexes: [{ store: source.indexObjects, prefix: source.indexPrefix }],
+    earlierFindings: findings,
     appliedDeletes: () => loadAppliedDeletes(flags),
     listDeletes: () => loadDeletes(flags),
     ignoresOrphans: await isStoreShared(flags),
@@ -182,7 +189,9 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
       ),
   });
   progress.done();
-  await printRecord({ kind: "report", ...report }, formatSummary(report, bytesRead));
+  if (report.complete && !hasAllLines)
+    await printRecord({ kind: "note", what: NOT_ALL_LINES }, NOT_ALL_LINES);
+  await printRecord({ kind: "report", ...report, hasAllLines }, formatSummary(report, bytesRead));
   if (!report.complete) return INTERRUPTED;
   await resume.remove();
   return report.isWhole && report.damaged === 0 ? 0 : 1;

@@ -4,7 +4,6 @@
  * run, it holds the lease, an expiring lock in the bucket that keeps other compactors out.
  */
 
-import { readFile } from "node:fs/promises";
 import { type ArgsDef, defineCommand } from "citty";
 import { loadConfig } from "../../../core/config/load.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
@@ -31,11 +30,11 @@ import { buildCheckedSettings } from "../../server/config.ts";
 import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
 import { createServerBuckets, openWritableBuckets } from "../../stores/open-buckets.ts";
 import { createCliSegmentSettings } from "../../stores/segment-settings.ts";
-import { openStoresFromConfigFile } from "../../stores/store-config.ts";
+import { describesServer, openServerStores, toLoadOptions } from "../../stores/store-config.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
 import { parseDuration } from "../../terminal/time-flags.ts";
-import { REPORT_ARGS, runInterruptible } from "./bucket-tools.ts";
+import { DATA_DIR_ARGS, REPORT_ARGS, readLocation, runInterruptible } from "./bucket-tools.ts";
 import { formatJsonReport, formatTextReport, isUneventful, listTableFailures } from "./report.ts";
 
 const args: ArgsDef = {
@@ -45,6 +44,12 @@ const args: ArgsDef = {
     description:
       "Loki's configuration: its retention and deletes; its bucket unless --store is given",
     valueHint: "FILE",
+  },
+  ...DATA_DIR_ARGS,
+  retention: {
+    type: "string",
+    description: "Remove lines that are older than this, and apply delete requests, as for serve",
+    valueHint: "30d",
   },
   "dry-run": {
     type: "boolean",
@@ -101,12 +106,13 @@ export const command = defineCommand({
     name: "compact",
     description: `Compact a bucket's index and apply retention and deletes
 
-Leaves one index file per tenant and table. With --config.file it also applies retention and
-delete requests, and deletes marked chunks after retention_delete_delay.
+Leaves one index file per tenant and table. With --retention or --config.file it also applies
+retention and delete requests, and deletes marked chunks after retention_delete_delay.
 Exit codes: 1 a table failed, 3 another compactor is running, 4 shorter retention waits for --confirm
 
 Examples:
   lokits compact --store file:///srv/loki
+  lokits compact --data-dir /var/lib/lokits --retention 30d
   lokits compact --config.file /etc/loki/config.yaml --dry-run`,
   },
   args,
@@ -186,17 +192,20 @@ export async function runWithLease<T>(
   return result;
 }
 
+export function readPassLocation(flags: Flags): ReturnType<typeof readLocation> {
+  return { ...readLocation(flags), retention: flags.text("retention") };
+}
+
 /**
- * Builds the pass options from --config.file. If only --store is given, defaults are used, with
- * retention and deletes disabled.
+ * Builds the pass options from the flags that describe a server. If only --store is given, defaults
+ * are used, with retention and deletes disabled.
  */
 export async function loadPassOptions(flags: Flags, logger: Logger): Promise<LeasedOptions> {
-  const store = flags.text("store");
-  const config = flags.text("config.file");
-  if (config !== undefined) return await loadConfiguredOptions(config, store, flags, logger);
-  if (store === undefined) throw new UsageError("--store or --config.file is required");
-  if (flags.isEnabled("confirm")) throw new UsageError("--confirm requires --config.file");
-  const { buckets, schema } = await openWritableBuckets({ store, config, logger });
+  const location = readPassLocation(flags);
+  if (flags.isEnabled("confirm") && (location.config ?? location.retention) === undefined)
+    throw new UsageError("--confirm requires --config.file or --retention");
+  if (describesServer(location)) return await loadConfiguredOptions(flags, logger);
+  const { buckets, schema } = await openWritableBuckets({ ...location, logger });
   return {
     ...runtime,
     locations: listIndexLocations(buckets),
@@ -219,21 +228,13 @@ export async function loadPassOptions(flags: Flags, logger: Logger): Promise<Lea
   };
 }
 
-async function loadConfiguredOptions(
-  file: string,
-  store: string | undefined,
-  flags: Flags,
-  logger: Logger,
-): Promise<LeasedOptions> {
-  const loaded = await loadConfig({
-    // The value is one file name, not a comma-separated list.
-    args: ["-config.file", file],
-    readFile: (path) => readFile(path, "utf8"),
-    env: process.env,
-  });
+async function loadConfiguredOptions(flags: Flags, logger: Logger): Promise<LeasedOptions> {
+  const location = readPassLocation(flags);
+  const { store } = location;
+  const loaded = await loadConfig(toLoadOptions(location));
   const settings = buildCheckedSettings(loaded);
   await settings.limits.reload();
-  const storage = await openStoresFromConfigFile(file, store);
+  const storage = await openServerStores(location, store);
   const { limits } = settings;
   const { schema } = storage;
   const segments = createCliSegmentSettings(loaded.config.bool("storage_config.index_segments"));
@@ -262,7 +263,14 @@ async function loadConfiguredOptions(
     tenantLimits: limits,
     appliedDeletes: () => listAppliedDeletes(app, logger),
     unreadableTermMs: 2 * loaded.config.ms("compactor.compaction_interval"),
-    retention: { ...retention, confirmed: flags.isEnabled("confirm") },
+    retention: {
+      ...retention,
+      confirmed: flags.isEnabled("confirm"),
+      // A missing --retention does not say that the server keeps everything.
+      ...(location.config === undefined &&
+        !retention.enabled &&
+        retention.sizeBytes <= 0 && { isUnknown: true, recordsKeepAll: false }),
+    },
     ...(requests && {
       deletes: { requests, settings: deletes, barrier: createCliFlushBarrier(settings, logger) },
     }),

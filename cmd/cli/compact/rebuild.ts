@@ -26,6 +26,7 @@ import {
   parseSubcommandFlags,
   QUIET_ARGS,
   RESUME_ARGS,
+  readLocation,
   runInterruptible,
 } from "./bucket-tools.ts";
 import { areMarksReadable, readMarkedChunks } from "./marked-chunks.ts";
@@ -127,8 +128,7 @@ async function rebuildBucket(
   const tenants = flags.list("tenant");
   const resume = new ResumeFile<readonly string[]>(flags.text("resume"), {
     tool: "rebuild",
-    store: flags.text("store"),
-    config: flags.text("config.file"),
+    ...readLocation(flags),
     replace,
     tenants,
   });

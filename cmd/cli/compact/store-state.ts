@@ -15,6 +15,7 @@ import { listAppliedDeletes, listStoredDeletes } from "../../server/compactor/de
 import { buildCheckedSettings } from "../../server/config.ts";
 import { resolveStores } from "../../stores/open-buckets.ts";
 import type { Flags } from "../../terminal/flags.ts";
+import { readLocation } from "./bucket-tools.ts";
 
 export async function loadAppliedDeletes(flags: Flags): Promise<DeleteRequest[]> {
   return await listAppliedDeletes(await openDeleteStorage(flags), NOOP_LOGGER);
@@ -55,11 +56,10 @@ export async function listUnreadTables(
 }
 
 async function openDeleteStorage(flags: Flags) {
-  const store = flags.text("store");
-  const config = flags.text("config.file");
+  const location = readLocation(flags);
   // With --store, the request store of the configuration belongs to another bucket.
-  const loaded = await loadFile(store === undefined ? config : undefined);
-  return { loaded, storage: await resolveStores({ store, config }) };
+  const loaded = await loadFile(location.store === undefined ? location.config : undefined);
+  return { loaded, storage: await resolveStores(location) };
 }
 
 /** Without a file, an empty document gives the defaults. */

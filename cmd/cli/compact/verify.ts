@@ -25,6 +25,7 @@ import {
   parseSubcommandFlags,
   QUIET_ARGS,
   RESUME_ARGS,
+  readLocation,
   runInterruptible,
 } from "./bucket-tools.ts";
 import { readMarkedChunks } from "./marked-chunks.ts";
@@ -91,7 +92,7 @@ async function verifyAndReport(
   all: readonly Bucket[],
   { flags, share, graceNs, signal }: VerifyRun,
 ): Promise<number> {
-  const location = { store: flags.text("store"), config: flags.text("config.file") };
+  const location = readLocation(flags);
   const resume = new ResumeFile<VerifyState>(flags.text("resume"), {
     tool: "verify",
     ...location,

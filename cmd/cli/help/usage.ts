@@ -224,7 +224,7 @@ const COMMON_OPTIONS: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Commands with fewer options list them ungrouped, in definition order. */
-const GROUPING_THRESHOLD = 15;
+const GROUPING_THRESHOLD = 17;
 
 /** The options under each help heading, in display order. All commands share these groups. */
 const GROUPS: Readonly<Record<string, readonly string[]>> = {

@@ -20,6 +20,8 @@ import { type SpanningChunk, spansDays } from "./spanning-chunks.ts";
 export interface CopyOptions extends EvidenceOptions {
   /** Called for each object that is missing, damaged or unreadable in the source. */
   readonly onFinding: (finding: Finding) => Promise<void> | void;
+  /** What was found when the source was opened. It is reported like the rest. */
+  readonly earlierFindings?: readonly Finding[];
 }
 
 export interface SourceChunk {
@@ -99,6 +101,8 @@ export class StoreCopy {
 
   /** Runs steps 1 to 3. */
   async copyData(): Promise<void> {
+    for (const { kind, key, what } of this.#options.earlierFindings ?? [])
+      await this.report(kind, key, what);
     await this.#copyObjects(this.#listOtherObjects());
     for (const { store, prefix } of this.#options.indexes) {
       const tables = (await store.folders(prefix)).folders.filter(
