@@ -2,7 +2,7 @@
  * Stores the files of the write-ahead log (WAL) in a local directory. The directory is synced
  * whenever a file is created or renamed, so that the change survives a power loss.
  */
-import { constants, write } from "node:fs";
+import { constants, write, writeSync } from "node:fs";
 import { type FileHandle, mkdir, open, readdir, rm, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { assert } from "../../core/model/errors.ts";
@@ -98,7 +98,7 @@ async function openToAppend(path: string, options: AppendOptions): Promise<WalFi
   return {
     write: (bytes) => {
       if (isClosing) return Promise.reject(new Error(`${path} is closed`));
-      lastWrite = writeAll(file, bytes);
+      lastWrite = options.hasTinyWrites ? writeAtOnce(file, bytes) : writeAll(file, bytes);
       return wrapDiskErrors(path, lastWrite);
     },
     sync: async () => {
@@ -126,4 +126,8 @@ function writeAll(file: FileHandle, bytes: Uint8Array): Promise<void> {
       else resolve();
     });
   });
+}
+
+async function writeAtOnce(file: FileHandle, bytes: Uint8Array): Promise<void> {
+  for (let written = 0; written < bytes.length; ) written += writeSync(file.fd, bytes, written);
 }

@@ -45,6 +45,7 @@ test("a second server on the same WAL fails to start, and the first keeps runnin
     // The second server must not have added a WAL segment.
     assert.deepEqual((await readdir(join(cwd, "lokits-data/wal"))).sort(), [
       "00000000",
+      "00000000.acked",
       "identity.json",
       "lokits.lock",
     ]);

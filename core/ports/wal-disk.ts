@@ -33,6 +33,8 @@ export interface AppendOptions {
   readonly syncsEveryWrite?: boolean;
   /** A hint that the file need not survive a crash, so that creating it waits for no sync. */
   readonly isScratch?: boolean;
+  /** A hint that each write has a few bytes, and so costs less than a trip to another thread. */
+  readonly hasTinyWrites?: boolean;
 }
 
 export interface WalFile {

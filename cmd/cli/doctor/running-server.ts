@@ -6,6 +6,7 @@
 import { STORE_MISMATCH } from "../../../core/ingest/ingester/store-binding.ts";
 import { isLoopback } from "../../../core/lib/net/addresses.ts";
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
+import { ACCEPT_LOSS_COMMAND } from "../../../core/model/wal-loss.ts";
 import { authHint, type Client } from "../../client/client.ts";
 import { fetchWithTransport } from "../../platform/network.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -169,6 +170,11 @@ interface Symptom {
 
 const SYMPTOMS_BY_METRIC: Readonly<Record<string, Symptom>> = {
   lokits_ingester_store_mismatch: { ...STORE_MISMATCH, isError: true },
+  lokits_ingester_wal_loss: {
+    message: "a damaged WAL may have lost lines, so queries of their time range fail",
+    fix: `check the disk of ingester.wal.dir, then run ${ACCEPT_LOSS_COMMAND}`,
+    isError: true,
+  },
   lokits_ingester_store_outage_seconds: {
     message: "chunks cannot be uploaded",
     fix: CHECK_CONFIGURATION,

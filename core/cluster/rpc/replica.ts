@@ -4,6 +4,12 @@ import { bool, int, int64, string, uint, uint64 } from "./scalars.ts";
 
 const MEMBER = message({ id: [1, string], address: [2, string], zone: [3, string] });
 const INDEX_PERIOD = message({ fromMs: [1, int], prefix: [2, string] });
+const WAL_LOSS = message({
+  fromMs: [1, int],
+  throughMs: [2, int],
+  tenants: [3, repeated(string)],
+  hasCopies: [4, bool],
+});
 
 /** What a querier must know about an ingester after it has read its memory. */
 export const REPLICA_STATUS = message({
@@ -24,6 +30,8 @@ export const REPLICA_STATUS = message({
   indexes: [6, repeated(INDEX_PERIOD)],
   /** The warning that its store is not the recorded one, if so. */
   storeMismatch: [7, string],
+  /** The lines that damage of its WAL may have lost. */
+  walLoss: [8, WAL_LOSS],
 });
 
 export type ReplicaStatus = MessageOf<typeof REPLICA_STATUS>;

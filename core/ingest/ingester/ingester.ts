@@ -13,6 +13,7 @@ import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
 import type { PushStream } from "../../model/push.ts";
+import type { StreamRows } from "../../model/row-range.ts";
 import type { Schema } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -70,6 +71,11 @@ export interface IngesterDeps {
   readonly ring?: () => RingSize;
 }
 
+/** Records what a damaged WAL could lose. The rows may be acknowledged once that has resolved. */
+interface WalBounds {
+  cover(tenant: Tenant, groups: readonly StreamRows[]): Promise<void> | undefined;
+}
+
 export class Ingester implements Pusher {
   /** Tells the caller that the buffers of pushed rows may be reused once `push` has settled. */
   readonly returnsRows = true;
@@ -90,6 +96,7 @@ export class Ingester implements Pusher {
   readonly #instances = new InstanceMap();
   readonly #pushWalWriter = new PushWalWriter();
   #wal: WalWriter | undefined;
+  #walBounds: WalBounds | undefined;
   /** The error message for rejected pushes, or undefined while pushes are accepted. */
   #rejectReason: string | undefined;
   /** Tracks the chunks filled since the last sweep. */
@@ -118,8 +125,9 @@ export class Ingester implements Pusher {
   }
 
   /** Starts writing pushes to the WAL. Call it after the replay. */
-  useWal(wal: WalWriter): void {
+  useWal(wal: WalWriter, bounds?: WalBounds): void {
     this.#wal = wal;
+    this.#walBounds = bounds;
   }
 
   /** Lets the text and the index of unflushed lines move to the local disk. */
@@ -276,7 +284,9 @@ export class Ingester implements Pusher {
       this.#earlyFlush.clear();
       this.#startFlush?.({});
     }
+    const covered = this.#walBounds?.cover(tenant, groups);
     await this.#pushWalWriter.write(this.#wal, tenant, batch);
+    if (covered !== undefined) await covered;
     for (const stream of newSeries) stream.needsSeriesRecord = false;
     for (let index = 0; index < groups.length; index++) {
       const group = groups[index]!;

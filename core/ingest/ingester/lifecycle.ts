@@ -5,6 +5,7 @@
 
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { Unavailable } from "../../model/errors.ts";
+import type { WalLoss } from "../../model/wal-loss.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
 import type { ChunkSink } from "../../storage/store/sink.ts";
 import { measureWalSize } from "../../storage/wal/disk-usage.ts";
@@ -21,6 +22,7 @@ import { StoreHealth } from "./store-health.ts";
 import type { MemChunk } from "./stream.ts";
 import { type UnindexedChunk, unindexedChunks } from "./unindexed-chunks.ts";
 import { DISK_CHECK_MS, WalDiskMonitor } from "./wal-disk-monitor.ts";
+import { WalLosses } from "./wal-losses.ts";
 
 export type IngesterPhase =
   | { readonly name: "new" | "running" | "stopping" | "stopped" }
@@ -43,6 +45,8 @@ export class IngesterLifecycle {
   readonly replayed: Promise<void>;
   /** Whether the replay skipped records that may have been acknowledged. */
   wasWalDamaged = false;
+  /** Undefined without a WAL or an identity file. */
+  readonly losses: WalLosses | undefined;
   #setReplayed!: () => void;
   readonly #ingester: Ingester;
   readonly #deps: IngesterDeps;
@@ -74,6 +78,7 @@ export class IngesterLifecycle {
     this.#ingester = ingester;
     this.#deps = ingester.deps;
     this.#disk = disk;
+    this.losses = disk && identity && new WalLosses(ingester, identity);
     this.replayed = new Promise((resolve) => {
       this.#setReplayed = resolve;
     });
@@ -109,7 +114,10 @@ export class IngesterLifecycle {
     if (this.#disk !== undefined) {
       await removeSpillFiles(this.#disk);
       await this.#replay(this.#disk);
+      await this.losses?.start(this.wasWalDamaged);
       await this.#openWal(this.#disk);
+      // The next start would take the same damage for a new loss, which reaches up to that start.
+      if (this.wasWalDamaged && this.losses !== undefined) void this.#checkpointAfterIndex();
     }
     const { signal } = this.#stop;
     this.#ingester.onEarlyFlush((options) => {
@@ -170,6 +178,19 @@ export class IngesterLifecycle {
     // A checkpoint is needed even if nothing was selected, because chunks indexed since the last
     // one are still in the WAL.
     await this.#checkpoint();
+  }
+
+  /** Lets queries of a loss's time range succeed again. Returns the loss, if there was one. */
+  async acceptLoss(): Promise<WalLoss | undefined> {
+    if (this.#phase.name !== "running")
+      throw new Unavailable(`the ingester is ${this.#phase.name}`);
+    const loss = this.losses?.current;
+    if (loss === undefined) return undefined;
+    // This removes the damaged files, which the next start would report again.
+    await this.#checkpoint();
+    await this.losses!.clear();
+    this.#deps.logger.log("info", "the loss of the WAL's lines is accepted");
+    return loss;
   }
 
   /**
@@ -259,9 +280,10 @@ export class IngesterLifecycle {
       meter,
       onDiskFull,
       lastSegment: Math.max(recorded?.lastSegment ?? -1, recorded?.checkpoint?.index ?? -1),
-      onSegmentUsed: (lastSegment) => this.#identity?.update({ lastSegment }),
+      onSegmentUsed: (lastSegment) => this.losses?.noteSegment(lastSegment),
+      recordsAcknowledged: this.losses !== undefined,
     });
-    this.#ingester.useWal(this.#wal);
+    this.#ingester.useWal(this.#wal, this.losses);
     this.#diskMonitor = new WalDiskMonitor({
       threshold: settings.wal.diskFullThreshold,
       clock,
@@ -391,7 +413,7 @@ export class IngesterLifecycle {
     meter.count("loki_ingester_checkpoint_creations_total", 1);
     try {
       const written = await checkpoint(this.#ingester, this.#wal, this.#disk);
-      await this.#identity?.update({ checkpoint: written });
+      await Promise.all([this.#identity?.update({ checkpoint: written }), this.losses?.narrow()]);
     } catch (error) {
       meter.count("loki_ingester_checkpoint_creations_failed_total", 1);
       throw error;

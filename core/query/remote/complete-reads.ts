@@ -15,6 +15,7 @@ import type { ReplicaStatus } from "../../cluster/rpc/replica.ts";
 import { Unavailable } from "../../model/errors.ts";
 import { type FlushedChunk, FlushedChunks } from "../../model/flushed-chunks.ts";
 import { addWarning } from "../../model/stats.ts";
+import { isAffectedBy, warnOfLoss } from "../../model/wal-loss.ts";
 import type { Select } from "../../ports/log-source.ts";
 import type { Ring, RingIdentity } from "../../ports/ring.ts";
 import { parseChunkKey } from "../../storage/chunk/keys.ts";
@@ -160,12 +161,26 @@ export class CompleteReads {
     };
   }
 
-  #noteStatuses({ stats }: Select, statuses: Statuses): Coverage {
+  #noteStatuses(select: Select, statuses: Statuses): Coverage {
+    const { stats } = select;
     // A querier has no record of its own. If all ingesters miss their store, it is unlikely to have it.
     const mismatches = Array.from(statuses.values(), (status) => status?.storeMismatch);
     if (mismatches[0] && mismatches.every(Boolean)) addWarning(stats, mismatches[0]);
     this.#expireIfChanged(statuses);
-    return { listed: this.#listed, holders: this.#listHolders(statuses) };
+    const holders = this.#listHolders(statuses);
+    this.#warnOfLosses(select, holders, statuses);
+    return { listed: this.#listed, holders };
+  }
+
+  /** Damaged WALs do no harm as long as the other replicas have their lines. */
+  #warnOfLosses(select: Select, holders: readonly RingIdentity[], statuses: Statuses): void {
+    const damaged = holders.flatMap((member) => {
+      const loss = statuses.get(member.id)?.walLoss;
+      return loss && isAffectedBy(loss, select) ? { ...member, loss } : [];
+    });
+    const areFew = isMinority(damaged, this.#findReplication(statuses));
+    for (const { id, loss } of damaged)
+      if (!areFew || !loss.hasCopies) warnOfLoss(select, loss, `ingester ${id}`);
   }
 
   async #attempt<T>(

@@ -7,6 +7,7 @@ import type { Distributor } from "../../ingest/distributor/distributor.ts";
 import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
 import type { Tenant } from "../../model/tenant.ts";
+import type { WalLoss } from "../../model/wal-loss.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { Level, Logger } from "../../ports/logger.ts";
@@ -141,6 +142,8 @@ export interface IngesterAdmin {
   shutdown(options: ShutdownOptions): Promise<boolean>;
   /** Accepts a store that is not the recorded one. Absent where none is recorded. */
   readonly confirmStore?: () => Promise<void>;
+  /** Accepts what a damaged WAL has lost, and returns it. Absent where there is no WAL. */
+  readonly acceptLoss?: () => Promise<WalLoss | undefined>;
   /** The marker that makes the next stop flush; undefined when no path for it is configured. */
   readonly shutdownMarker?: ShutdownMarker;
 }

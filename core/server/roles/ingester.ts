@@ -262,6 +262,7 @@ export class IngesterRole {
       ...(marker === undefined ? {} : { shutdownMarker: marker }),
       flush: () => this.lifecycle.flush(FLUSH_WAIT_MS),
       confirmStore: () => this.storeBinding.confirm(),
+      acceptLoss: () => this.lifecycle.acceptLoss(),
       shutdown: async ({ flush, deleteRingTokens, terminate }) => {
         if (this.#hasBegunToStop()) return false;
         await this.#stopAndLeaveRing({ flush, keepsTokens: !deleteRingTokens });

@@ -42,6 +42,46 @@ for (const kind of ["without WAL files", "that is older", "of another member"] a
   });
 }
 
+/** Kills the members together, and starts them without their WAL files. */
+async function loseWals(pods: Pods, members: readonly SimMember[]): Promise<void> {
+  for (const member of members) pods.cluster.kill(member);
+  for (const member of members) await removeWalFiles(member.disk);
+  await pods.run(Promise.all(members.map((member) => pods.cluster.start(member))));
+}
+
+test("no query fails if the other replicas have the lines of a damaged WAL", async () => {
+  const pods = await new Pods().start();
+  for (const member of pods.members) {
+    await pods.push(STREAMS);
+    await loseWals(pods, [member]);
+    await pods.wait(1000);
+    await pods.assertFinds("forward");
+    await pods.wait(20_000);
+    await pods.assertFinds("metric");
+    assert.equal(member.running!.server.ingester!.lifecycle.losses!.current, undefined);
+  }
+});
+
+for (const [factor, damagedCount] of [
+  [3, 2],
+  [1, 1],
+] as const) {
+  test(`queries fail until the loss is accepted if ${damagedCount} of ${factor} WALs are damaged`, async () => {
+    const pods = await new Pods({ [FACTOR_KEY]: factor }).start();
+    await pods.push(30, (line) => line);
+    const damaged = pods.members.slice(-damagedCount);
+    await loseWals(pods, damaged);
+    for (const waitMs of [1000, 30_000]) {
+      await pods.wait(waitMs);
+      for (const kind of ["forward", "metric"] as const)
+        await assert.rejects(pods.query(kind), /the WAL of ingester \S+ was damaged/);
+    }
+    for (const { running } of damaged)
+      assert.ok(await pods.run(running!.server.ingester!.lifecycle.acceptLoss()));
+    assert.notDeepEqual(await pods.query("forward"), []);
+  });
+}
+
 test("members that restart on their own disks cause no flush", async () => {
   const pods = await new Pods(KEEPS_WAL).start();
   await pods.push(STREAMS);

@@ -20,6 +20,7 @@ import type { AvailableSources } from "../settings/querier-sources.ts";
 import { querierSources } from "../settings/querier-sources.ts";
 import type { RoleContext } from "./context.ts";
 import type { IngesterRole } from "./ingester.ts";
+import { withLossCheck } from "./loss-check.ts";
 import type { ClusterAccess } from "./rings.ts";
 import { withStoreCheck } from "./store-check.ts";
 
@@ -85,7 +86,9 @@ function createQuerySources(
   { ingester: localIngester, rings, peers, buckets, index }: QuerierPorts,
 ): AvailableSources {
   const store = index;
-  const local = localIngester?.source;
+  const local =
+    localIngester &&
+    withLossCheck(localIngester.source, () => localIngester.lifecycle.losses?.current);
   if (local !== undefined && !rings.isShared)
     return { ingester: local, store, both: [local, store] };
   const ring = rings.ring("ingester");

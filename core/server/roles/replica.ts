@@ -121,6 +121,8 @@ export class Replica {
     if (this.#hasNewDisk || this.#hasForeignDisk || this.#hasSingleCopies || hadOtherIndex)
       await this.#becomeIncomplete();
     this.#inspected.resolve();
+    const { losses } = this.#ports.lifecycle;
+    if (losses) losses.hasCopies = this.#settings.replicationFactor > 1 && !this.#hasSingleCopies;
     await this.#noteFactor(recorded.replicationFactor ?? 0);
     this.#startCount = (recorded.startCount ?? 0) + 1;
     await identity.update({
@@ -187,7 +189,9 @@ export class Replica {
     // Under a new name, this member may replace one that has left with its lines.
     if (lacksOwnDisk && !this.#listOthers().every((member) => this.#isPresent(member, responses)))
       this.#endangeredBeforeMs = clock.ticksMs();
-    if (((lacksOwnDisk || hasOlderDisk) && wasMember) || this.#ports.lifecycle.wasWalDamaged) {
+    const { wasWalDamaged, losses } = this.#ports.lifecycle;
+    const isDamaged = wasWalDamaged || losses?.current?.hasCopies;
+    if (((lacksOwnDisk || hasOlderDisk) && wasMember) || isDamaged) {
       logger.log(
         "warn",
         "this ingester may have lost lines: all ingesters will flush their copies",
@@ -267,6 +271,7 @@ export class Replica {
   getStatus(): ReplicaStatus {
     if (this.#epoch === undefined) throw new Unavailable("the ingester is starting");
     const { id, startMs } = this.#epoch;
+    const loss = this.#ports.lifecycle.losses?.current;
     return {
       epoch: this.#context.clock.ticksMs() - startMs < EPOCH_MS ? id : "",
       departures: this.#roster.departures,
@@ -275,6 +280,7 @@ export class Replica {
       lowestFactor: this.#lowestFactor,
       indexes: this.#ports.indexes,
       storeMismatch: this.#ports.storeBinding.mismatch ?? "",
+      walLoss: loss && { ...loss, tenants: [...loss.tenants] },
     };
   }
 
@@ -366,8 +372,18 @@ export class Replica {
       if (responses.some(({ response }) => this.#hasSmallerQuorum(response?.configuredFactor ?? 0)))
         return await this.#becomeIncomplete();
     }
-    await this.#storeAllLines(beforeMs, []);
+    await this.#settleLoss(await this.#storeAllLines(beforeMs, []));
     if (this.#incompleteBeforeMs === beforeMs) await this.#becomeComplete();
+  }
+
+  /** All ingesters have stored their lines. A line is lost only if every copy was in a damaged WAL. */
+  async #settleLoss(statuses: ReadonlyMap<RingIdentity, ReplicaStatus | undefined>): Promise<void> {
+    const { losses } = this.#ports.lifecycle;
+    if (!losses?.current?.hasCopies) return;
+    const damaged = [...statuses.keys()].filter((member) => statuses.get(member)?.walLoss);
+    const replication = { ...this.#settings, replicationFactor: this.#lowestFactor };
+    if (isMinority([this.#self, ...damaged], replication)) await losses.clear();
+    else await losses.giveUpRepair();
   }
 
   async #retireGoneMembers(): Promise<void> {

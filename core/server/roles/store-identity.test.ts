@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
-import { SINGLE_TENANT } from "../../model/tenant.ts";
+import { SINGLE_TENANT, type Tenant } from "../../model/tenant.ts";
 import { msToNs } from "../../model/time.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { NOOP_METER } from "../../ports/meter.ts";
@@ -98,9 +98,9 @@ class Machine {
     return this;
   }
 
-  async push(): Promise<void> {
+  async push(timeMs = this.time.nowMs(), app = "x"): Promise<void> {
     const line = `line${this.lines.length};`;
-    const streams = [{ stream: { app: "x" }, values: [[`${msToNs(this.time.nowMs())}`, line]] }];
+    const streams = [{ stream: { app }, values: [[`${msToNs(timeMs)}`, line]] }];
     const bytes = utf8(JSON.stringify({ streams }));
     const body = { bytes, contentType: "application/json", contentEncoding: "" };
     await this.run(this.server.distributor!.push(SINGLE_TENANT, body));
@@ -112,10 +112,17 @@ class Machine {
   }
 
   /** Rejects if the result has a warning. */
-  query(): Promise<string[]> {
-    const throughMs = this.time.nowMs();
-    const range = { fromMs: throughMs - HOUR_MS, throughMs, stepMs: HOUR_MS };
-    const query = { kind: "forward", tenant: SINGLE_TENANT, query: '{app="x"}', ...range } as const;
+  query({
+    throughMs = this.time.nowMs(),
+    fromMs = throughMs - HOUR_MS,
+    tenant = SINGLE_TENANT,
+  }: {
+    throughMs?: number;
+    fromMs?: number;
+    tenant?: Tenant;
+  } = {}): Promise<string[]> {
+    const range = { fromMs, throughMs, stepMs: 1000 };
+    const query = { kind: "forward", tenant, query: '{app="x"}', ...range } as const;
     return this.run(queryLines(this.server.querier!, query));
   }
 
@@ -299,31 +306,127 @@ test("a store without an ID is served with a read-only key", async () => {
   assert.deepEqual(await listKeys(machine.store, IDENTITY_PREFIX), []);
 });
 
+const SEGMENT = "00000001";
+const LOSS = /may be lost, because the WAL of this server was damaged.*accept-loss --addr/;
+
+/** Changes one bit, counted in bytes from the end. */
+const flipAt = (fromEnd: number) => (bytes: Uint8Array) =>
+  bytes.map((byte, index) => (index === bytes.length - fromEnd ? byte ^ 1 : byte));
+
 const WAL_LOSSES: Record<string, (disk: SimDisk) => unknown> = {
-  "the last segment": (disk) => disk.remove("00000001"),
-  "the content of the last segment": (disk) => disk.corrupt("00000001", () => new Uint8Array()),
+  "the last segment": (disk) => disk.remove(SEGMENT),
+  "the content of the last segment": (disk) => disk.corrupt(SEGMENT, () => new Uint8Array()),
+  "a bit": (disk) => disk.corrupt(SEGMENT, flipAt(3)),
+  "its end": (disk) => disk.corrupt(SEGMENT, (bytes) => bytes.slice(0, -2)),
+  "its content to zeros": (disk) => disk.corrupt(SEGMENT, (bytes) => bytes.map(() => 0)),
   "the checkpoint": (disk) => disk.remove("checkpoint.000000"),
   "the files of the checkpoint": (disk) =>
     disk.rename("checkpoint.000000/00000000", "checkpoint.000000/moved"),
   "the content of the checkpoint": (disk) =>
     disk.corrupt("checkpoint.000000/00000000", () => new Uint8Array()),
-  "all its files": (disk) => disk.remove("checkpoint.000000").then(() => disk.remove("00000001")),
+  "all its files": (disk) => disk.remove("checkpoint.000000").then(() => disk.remove(SEGMENT)),
 };
 
 for (const [lost, lose] of Object.entries(WAL_LOSSES)) {
-  test(`a WAL that has lost ${lost} counts as damaged until the next checkpoint`, async () => {
+  test(`queries fail after a WAL has lost ${lost}, until the loss is accepted`, async () => {
     const machine = await startUsed();
-    const isDamaged = async () =>
-      (await machine.start()).metrics.get("loki_ingester_wal_corruptions_total")! > 0;
-    assert.equal(await isDamaged(), false);
+    await machine.start();
+    assert.deepEqual(await machine.query(), machine.lines);
     await lose(machine.disk);
-    assert.equal(await isDamaged(), true);
-    assert.equal(await isDamaged(), true);
-    await machine.push();
-    await machine.flush();
-    assert.equal(await isDamaged(), false);
+    for (let start = 0; start < 3; start++) {
+      await machine.start();
+      await assert.rejects(machine.query(), LOSS);
+      assert.equal(machine.metrics.get("lokits_ingester_wal_loss"), 1);
+      if (start === 1) await machine.flush();
+    }
+    const loss = await machine.run(machine.ingester.lifecycle.acceptLoss());
+    assert.deepEqual(loss?.tenants, [SINGLE_TENANT]);
+    assert.equal(machine.metrics.get("lokits_ingester_wal_loss"), 0);
+    const left = await machine.query();
+    assert.equal(left[0], machine.lines[0]);
+    await machine.start();
+    assert.deepEqual(await machine.query(), left);
   });
 }
+
+test("every change of one bit and every shortening of a WAL segment fails a query", async () => {
+  const size = await (await startUsed()).disk.size(SEGMENT);
+  for (let fromEnd = 1; fromEnd <= size; fromEnd++) {
+    // The last byte is a zero, and missing bytes count as zeros.
+    const shorten = (bytes: Uint8Array) => bytes.slice(0, -fromEnd - 1);
+    for (const change of [flipAt(fromEnd), shorten]) {
+      const machine = await startUsed();
+      machine.disk.corrupt(SEGMENT, change);
+      await assert.rejects((await machine.start()).query(), LOSS, `${fromEnd} from the end`);
+    }
+  }
+});
+
+test("a WAL's loss leaves other time ranges and tenants alone, also after a restart", async () => {
+  const machine = await new Machine().start();
+  const storedMs = machine.time.nowMs();
+  await machine.push();
+  await machine.flush();
+  await machine.time.advance(200_000);
+  await machine.push();
+  machine.disk.corrupt(SEGMENT, flipAt(3));
+  await machine.start();
+  const startedMs = machine.time.nowMs();
+  await machine.time.advance(2000);
+  await machine.push();
+  await machine.start();
+  await assert.rejects(machine.query(), LOSS);
+  assert.deepEqual(await machine.query({ fromMs: startedMs + 1000 }), ["line2;"]);
+  assert.deepEqual(await machine.query({ throughMs: storedMs + 1000 }), ["line0;"]);
+  assert.deepEqual(await machine.query({ tenant: "other" as Tenant }), []);
+});
+
+for (const offsetMs of [-5 * HOUR_MS, 300_000]) {
+  test(`a WAL's loss covers a line that was ${offsetMs} ms from the present`, async () => {
+    const machine = await startUsed();
+    await machine.flush();
+    const timeMs = machine.time.nowMs() + offsetMs;
+    await machine.push(timeMs, "y");
+    machine.disk.corrupt("00000002", flipAt(3));
+    await machine.start();
+    await assert.rejects(machine.query({ fromMs: timeMs, throughMs: timeMs + 1 }), LOSS);
+  });
+}
+
+const INTERRUPTED_WRITES: Record<string, (written: Uint8Array) => Uint8Array> = {
+  "is cut off": (written) => written.slice(0, 12),
+  "has wrong bytes": flipAt(3),
+};
+
+for (const [kind, tear] of Object.entries(INTERRUPTED_WRITES)) {
+  test(`an unacknowledged write that ${kind} is no loss`, async () => {
+    const machine = await startUsed();
+    machine.disk.corrupt(SEGMENT, (bytes) => Uint8Array.of(...bytes, ...tear(bytes)));
+    for (let start = 0; start < 2; start++) {
+      await machine.start();
+      await machine.push();
+      assert.deepEqual(await machine.query(), machine.lines);
+    }
+  });
+}
+
+test("damage of a WAL whose lines are all stored is no loss", async () => {
+  const machine = await startUsed();
+  await machine.run(machine.server.stop());
+  for (const name of await machine.disk.list(""))
+    if (name !== IDENTITY_FILE) await machine.disk.remove(name);
+  assert.deepEqual(await (await machine.start()).query(), machine.lines);
+});
+
+test("the loss of a WAL without an identity file covers all tenants and earlier times", async () => {
+  const machine = await startUsed();
+  await machine.disk.remove(IDENTITY_FILE);
+  await machine.disk.remove(`${SEGMENT}.acked`);
+  machine.disk.corrupt(SEGMENT, flipAt(3));
+  await machine.start();
+  const throughMs = machine.time.nowMs() - 100 * HOUR_MS;
+  await assert.rejects(machine.query({ throughMs, tenant: "other" as Tenant }), LOSS);
+});
 
 for (const skewMs of [-24 * HOUR_MS, 24 * HOUR_MS]) {
   test(`chunks are flushed and released by elapsed time when the clock jumps by ${skewMs} ms`, async () => {

@@ -107,6 +107,7 @@ const ROUTE_CASES: readonly RouteCase[] = [
   expectStatus("/flush", "GET POST", "none", 204),
   expectStatus("/ingester/flush_shutdown", "POST", "none", 204),
   expectStatus("/ingester/confirm_store", "POST", "none", 204),
+  expectStatus("/ingester/accept_loss", "POST", "none", 200),
   expectStatus("/ingester/shutdown", "GET POST", "none", 204),
   expectStatus("/ingester/prepare_shutdown", "GET POST DELETE", "none", 200, 204, 204),
 ];

@@ -2,6 +2,7 @@
 import { BadRequest } from "../../model/errors.ts";
 import { textResponse } from "../http/errors.ts";
 import { type BodyReadDeps, readForm } from "../http/form.ts";
+import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
 import {
   type ParameterDoc,
   type Route,
@@ -9,7 +10,7 @@ import {
   type RouteDoc,
   route,
 } from "../http/route.ts";
-import { OPERATOR_GROUP, parameter, textResponseDoc } from "../http/route-docs.ts";
+import { jsonResponseDoc, OPERATOR_GROUP, parameter, textResponseDoc } from "../http/route-docs.ts";
 import type { IngesterAdmin, ShutdownMarker } from "../http/services.ts";
 
 const SHUTDOWN_PARAMETERS: readonly ParameterDoc[] = [
@@ -67,6 +68,16 @@ export function ingesterRoutes(ingester: IngesterAdmin, bodyDeps: BodyReadDeps):
     return noContent();
   }
 
+  async function acceptLoss(): Promise<Response> {
+    const loss = await ingester.acceptLoss?.();
+    const accepted = (loss === undefined ? [] : [loss]).map(({ fromMs, throughMs, tenants }) => ({
+      from: new Date(fromMs).toISOString(),
+      through: new Date(throughMs).toISOString(),
+      tenants,
+    }));
+    return jsonResponse(JSON.stringify({ accepted }), JSON_TYPE.noCharset);
+  }
+
   const flushShutdown = () =>
     stopIngester({ flush: true, deleteRingTokens: false, terminate: false });
   return [
@@ -97,6 +108,16 @@ export function ingesterRoutes(ingester: IngesterAdmin, bodyDeps: BodyReadDeps):
       ...OPERATOR_GROUP,
       summary: "Confirms a move to the store that is there now, so that flushes continue.",
       responses: { 204: { text: "The store is accepted." } },
+    }),
+    route(["POST"], "/ingester/accept_loss", acceptLoss, {
+      ...OPERATOR_GROUP,
+      summary: "Accepts what a damaged WAL has lost, so that queries of that time range succeed.",
+      responses: {
+        200: jsonResponseDoc(
+          "The loss that was accepted, if any. An empty list of tenants means all of them.",
+          '{"accepted":[{"from":"2026-03-01T09:12:00.000Z","through":"2026-03-01T10:30:00.000Z","tenants":["fake"]}]}',
+        ),
+      },
     }),
   ];
 }

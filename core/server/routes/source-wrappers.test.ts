@@ -32,6 +32,7 @@ import { joinSources } from "../../storage/store/merged-source.ts";
 import { meteredSource } from "../../storage/store/metered.ts";
 import { Buckets } from "../../storage/store/objects/buckets.ts";
 import { TestIngesters } from "../grpc/testing/ingesters.ts";
+import { withLossCheck } from "../roles/loss-check.ts";
 import { withStoreCheck } from "../roles/store-check.ts";
 import { createReplicaCluster } from "./testing/replicas.ts";
 import {
@@ -171,6 +172,7 @@ const WRAPPERS: Record<string, Wrapper> = {
         mismatch: undefined,
       }),
   },
+  "the check for a WAL's loss": { wrap: (source) => withLossCheck(source, () => undefined) },
   "the notes of a trial": {
     wrap: (source) => withBlindSpotNotes(source, { flushedAfterMs: 1000, notes: [] }, clock),
   },

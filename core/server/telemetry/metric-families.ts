@@ -351,6 +351,11 @@ const STORAGE: readonly FamilyDefinition[] = [
     "1 while the store is not the one that the data directory has recorded.",
   ],
   [
+    "lokits_ingester_wal_loss",
+    "gauge",
+    "1 while lines of a damaged WAL may be lost, until that is accepted or repaired.",
+  ],
+  [
     "lokits_ingester_spilled_bytes",
     "gauge",
     "Chunks that wait for the object store on the WAL disk.",

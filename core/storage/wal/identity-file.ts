@@ -6,6 +6,7 @@
 import { decodeVersionedJson, encodeVersionedJson } from "../../lib/bytes/versioned-json.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { Corrupt } from "../../model/errors.ts";
+import type { WalLoss } from "../../model/wal-loss.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
 import { readSmallFile, replaceSmallFile } from "./small-files.ts";
@@ -18,6 +19,16 @@ export interface DiskIdentity {
   readonly lastSegment?: number | undefined;
   /** The number of the last checkpoint, and how many records it has. */
   readonly checkpoint?: { readonly index: number; readonly records: number };
+  /**
+   * Without `contents`, the store has every line. If `lastSegment` differs from the field above, a
+   * release that does not keep this record has written to the WAL since.
+   */
+  readonly unflushed?: {
+    readonly lastSegment: number | undefined;
+    readonly contents: WalContents | undefined;
+  };
+  /** What damage may have lost, until that is accepted or repaired. */
+  readonly loss?: WalLoss | undefined;
   /** The ID in the ingester ring. */
   readonly member?: string;
   /** Counts the starts in a cluster. A member that others have seen with more is on an older disk. */
@@ -26,6 +37,16 @@ export interface DiskIdentity {
   readonly replicationFactor?: number;
   /** The start of each schema period, and the key prefix of its index tables. */
   readonly indexes?: readonly { readonly fromMs: number; readonly prefix: string }[];
+}
+
+/** Bounds of the acknowledged lines that the store may lack. */
+export interface WalContents {
+  /** Empty if there are too many to list. */
+  readonly tenants: readonly string[];
+  /** No line is older, unless this is 0. */
+  readonly fromMs: number;
+  /** No line's timestamp was further ahead of the clock. */
+  readonly leadMs: number;
 }
 
 /** The store that holds the chunks or the index of the schema period that starts at `fromMs`. */

@@ -6,6 +6,7 @@
 import { snappyDecodeBlock } from "../../lib/compress/snappy.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
+import { type Acknowledged, readAcknowledged } from "./acknowledged.ts";
 import { latestCheckpoint } from "./checkpoint.ts";
 import type { DiskIdentity } from "./identity-file.ts";
 import {
@@ -55,8 +56,8 @@ export interface ReplayReport {
   /** Records given to the visitor. */
   readonly records: number;
   /**
-   * The number of corrupt records, of records cut off by the end of a segment (`torn`), and of gaps
-   * in the segment numbers (`holes`).
+   * The number of corrupt records, of interrupted writes (`torn`), and of missing or shortened files
+   * (`holes`). Only interrupted writes lose no acknowledged line.
    */
   readonly corrupt: number;
   readonly torn: number;
@@ -91,6 +92,11 @@ export async function replayScanned(
   const inCheckpoint = checkpoint === undefined ? [] : await listSegments(disk, checkpoint.name);
   const segments = await listSegments(disk, "");
   const laterSegments = segments.filter(({ index }) => index > lastCoveredIndex);
+  // These come before the sizes, because a running server may be adding to both.
+  for (const segment of laterSegments)
+    segment.acknowledged = await readAcknowledged(disk, segment.index);
+  // A checkpoint is complete before it gets its name.
+  for (const segment of inCheckpoint) segment.acknowledged = { bytes: Infinity, records: 0 };
   await run.addToTotal([...inCheckpoint, ...laterSegments]);
 
   run.reportHoles(inCheckpoint, 0, checkpoint === undefined ? "" : `${checkpoint.name}/`);
@@ -110,7 +116,12 @@ export async function replayScanned(
   }
   run.reportHoles(laterSegments, lastCoveredIndex + 1, "");
   for (const segment of laterSegments) await run.replaySegment(segment);
-  if (lastSegment > lastCoveredIndex && (await disk.size(segmentName(lastSegment))) === 0)
+  const isChecked = laterSegments.find(({ index }) => index === lastSegment)?.acknowledged?.records;
+  if (
+    lastSegment > lastCoveredIndex &&
+    !isChecked &&
+    (await disk.size(segmentName(lastSegment))) === 0
+  )
     run.reportMissing(segmentName(lastSegment));
   return run.report(checkpoint?.name);
 }
@@ -118,6 +129,7 @@ export async function replayScanned(
 interface SegmentFile {
   readonly path: string;
   readonly index: number;
+  acknowledged?: Acknowledged | undefined;
 }
 
 async function listSegments(disk: WalDisk, folder: string): Promise<SegmentFile[]> {
@@ -190,7 +202,9 @@ class Replay {
     this.#reportDamage({ kind: "hole", segment, offset: 0, what: "it is missing or incomplete" });
   }
 
-  async replaySegment({ path }: SegmentFile): Promise<void> {
+  async replaySegment({ path, acknowledged }: SegmentFile): Promise<void> {
+    const recordsBefore = this.#records;
+    const corruptBefore = this.#counts.corrupt;
     const size = this.#sizes.get(path) ?? 0;
     const { signal, onProgress } = this.#options;
     const source = {
@@ -199,10 +213,16 @@ class Replay {
     };
     const visitor = {
       record: (raw: RawRecord) => this.#visitRecord(raw, path),
-      damage: (damage: Omit<Damage, "segment">) => this.#reportDamage({ ...damage, segment: path }),
+      damage: (damage: Omit<Damage, "segment">) => {
+        let { kind } = damage;
+        if (acknowledged) kind = damage.offset < acknowledged.bytes ? "corrupt" : "torn";
+        this.#reportDamage({ ...damage, kind, segment: path });
+      },
       progress: (done: number) => onProgress?.(this.#bytesRead + done, this.#totalBytes),
     };
     await readSegment(source, visitor, signal);
+    const isShort = this.#records - recordsBefore < (acknowledged?.records ?? 0);
+    if (isShort && this.#counts.corrupt === corruptBefore) this.reportMissing(path);
     this.#bytesRead += size;
     this.#segments++;
   }

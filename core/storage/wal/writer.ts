@@ -11,6 +11,7 @@ import type { Clock } from "../../ports/clock.ts";
 import { type Logger, NOOP_LOGGER } from "../../ports/logger.ts";
 import { type Meter, NOOP_METER } from "../../ports/meter.ts";
 import type { AppendOptions, WalDisk, WalFile } from "../../ports/wal-disk.ts";
+import { AcknowledgedFile, parseAcknowledgedName } from "./acknowledged.ts";
 import { CommitDelay } from "./commit-delay.ts";
 import { frameRecord, maxFramedSize, padPage } from "./frame.ts";
 import {
@@ -261,6 +262,8 @@ interface SegmentOptions {
   readonly onDiskFull?: () => void;
   /** Called before the first records of a segment are acknowledged. It must not reject. */
   readonly onSegmentUsed?: (index: number) => Promise<void> | undefined;
+  /** Records beside each segment how much of it was acknowledged. */
+  readonly recordsAcknowledged?: boolean;
   readonly logger?: Logger;
   readonly meter?: Meter;
 }
@@ -281,6 +284,8 @@ interface RecordGroup {
 interface Segment {
   readonly index: number;
   readonly file: WalFile;
+  /** Created with the first write of records. */
+  acknowledgedFile?: AcknowledgedFile;
   offset: number;
   /** Whether it holds anything that was acknowledged. */
   acknowledged: boolean;
@@ -335,6 +340,7 @@ export class SegmentWriter {
       if (shouldSync) await this.#sync(segment);
       if (!segment.acknowledged) await this.#options.onSegmentUsed?.(segment.index);
       segment.acknowledged = true;
+      await segment.acknowledgedFile?.add(segment.offset, countRecords(batch));
     } catch (cause) {
       throw await this.#abandon(cause);
     }
@@ -381,6 +387,7 @@ export class SegmentWriter {
   async drop(): Promise<void> {
     const segment = this.#segment;
     this.#segment = undefined;
+    await segment?.acknowledgedFile?.close();
     await segment?.file.close().catch(() => {});
   }
 
@@ -392,6 +399,8 @@ export class SegmentWriter {
       await this.finish().catch(() => {});
     }
     const segment = this.#segment ?? (await this.#openSegment());
+    if (this.#options.recordsAcknowledged)
+      segment.acknowledgedFile ??= await AcknowledgedFile.create(this.#disk, segment.index);
     const buffer = this.#buffer;
     buffer.reset();
     for (const { records } of batch) {
@@ -399,8 +408,7 @@ export class SegmentWriter {
     }
     segment.dirty = true;
     await segment.file.write(buffer.view());
-    const count = batch.reduce((sum, { records }) => sum + records.length, 0);
-    this.#meter.count("loki_ingester_wal_records_logged_total", count);
+    this.#meter.count("loki_ingester_wal_records_logged_total", countRecords(batch));
     this.#meter.count("loki_ingester_wal_logged_bytes_total", buffer.size);
     if (buffer.size > MAX_RETAINED_BUFFER) this.#buffer = new ByteWriter(64 * 1024);
     return segment;
@@ -432,6 +440,7 @@ export class SegmentWriter {
       throw await this.#abandon(cause);
     }
     this.#segment = undefined;
+    await segment.acknowledgedFile?.close();
     await segment.file.close();
   }
 
@@ -452,6 +461,7 @@ export class SegmentWriter {
     if (segment === undefined) return error;
     // Makes a last attempt to sync records that were acknowledged without a sync.
     if (segment.acknowledged && segment.dirty) await segment.file.sync().catch(() => {});
+    await segment.acknowledgedFile?.close();
     await segment.file.close().catch(() => {});
     if (!segment.acknowledged) await this.#removeFailedSegment(segment.index);
     return error;
@@ -481,6 +491,10 @@ export class SegmentWriter {
   }
 }
 
+function countRecords(batch: readonly RecordGroup[]): number {
+  return batch.reduce((sum, { records }) => sum + records.length, 0);
+}
+
 /** The system's error code appears in the message. */
 function isDiskFull(cause: unknown): boolean {
   return cause instanceof Error && /ENOSPC|EDQUOT|no space left/i.test(cause.message);
@@ -499,6 +513,8 @@ async function removeThrough(disk: WalDisk, through: number, logger: Logger): Pr
     const checkpoint = parseCheckpoint(name);
     if (checkpoint !== undefined && checkpoint.index < through)
       await removeOrWarn(disk, name, logger);
+    const index = parseAcknowledgedName(name);
+    if (index !== undefined && index <= through) await removeOrWarn(disk, name, logger);
   }
 }
 

@@ -92,10 +92,10 @@ groups:
           runbook: docs/runbook.md#lokitswaldiskfull
 
       - alert: LokitsWalDamaged
-        expr: loki_ingester_wal_corruptions_total{job="lokits"} > 0
-        labels: {severity: warning}
+        expr: lokits_ingester_wal_loss{job="lokits"} > 0
+        labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} skipped a damaged part of its write-ahead log."
+          summary: "{{ $labels.instance }} may have lost lines of its write-ahead log."
           runbook: docs/runbook.md#lokitswaldamaged
 
       - alert: LokitsRingMemberUnhealthy

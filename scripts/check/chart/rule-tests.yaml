@@ -151,16 +151,16 @@ tests:
 
   - interval: 1m
     input_series:
-      - series: loki_ingester_wal_corruptions_total{job="lokits", instance="a"}
+      - series: lokits_ingester_wal_loss{job="lokits", instance="a"}
         values: 0 1
     alert_rule_test:
       - {alertname: LokitsWalDamaged, eval_time: 0m, exp_alerts: []}
       - alertname: LokitsWalDamaged
         eval_time: 1m
         exp_alerts:
-          - exp_labels: {severity: warning, job: lokits, instance: a}
+          - exp_labels: {severity: critical, job: lokits, instance: a}
             exp_annotations:
-              summary: a skipped a damaged part of its write-ahead log.
+              summary: a may have lost lines of its write-ahead log.
               runbook: docs/runbook.md#lokitswaldamaged
 
   - interval: 1m
