@@ -169,6 +169,8 @@ export function appendRows(stream: Stream, range: RowRange, context: AppendConte
         else if (context.acceptsLate) lateDay = Math.floor(nsToMs(times[row]!) / DAY_MS);
         else reject(row, "too_far_behind", formatTooFarBehind(times[row]!, oldestAcceptable));
         if (lateDay === undefined) continue;
+      } else if (openChunk !== undefined && wouldSpanTooLong(openChunk, high)) {
+        lateDay = Math.floor(nsToMs(times[row]!) / DAY_MS);
       }
     }
     if (hashes !== undefined && isNewest && !(toMsCeil(low, high) < stream.nextCutMs!)) {
@@ -182,20 +184,22 @@ export function appendRows(stream: Stream, range: RowRange, context: AppendConte
       }
     }
     let chunk = lateDay === undefined ? openChunk : ifOpen(stream.lateChunks?.get(lateDay));
-    const isTimeJump =
-      isNewest && high - newestHigh > TIME_JUMP_HIGH && wouldSpanTooLong(chunk, times[row]!);
-    if (chunk === undefined || isTimeJump || !chunk.builder.hasSpaceFor(rows, row)) {
+    const isTooLong = isNewest && chunk !== undefined && wouldSpanTooLong(chunk, high);
+    if (chunk === undefined || isTooLong || !chunk.builder.hasSpaceFor(rows, row)) {
       if (chunk !== undefined) {
         chunk.closed = true;
+        if (isTooLong) chunk.closeReason = "max_age";
         filledChunkBytes += chunk.builder.compressedSize;
       }
-      chunk = addChunk(stream, times[row]!, context, isTimeJump ? undefined : chunk);
+      chunk = addChunk(stream, times[row]!, context, isTooLong ? undefined : chunk);
       if (lateDay === undefined) openChunk = chunk;
       else {
         chunk.lateDay = lateDay;
         (stream.lateChunks ??= new Map()).set(lateDay, chunk);
       }
     }
+    if (high < chunk.minHigh!) chunk.minHigh = high;
+    if (high > chunk.maxHigh!) chunk.maxHigh = high;
     const isShared = rowBuffer && chunk.builder.tryShare(rows, row, rowBuffer, stream.sequence);
     const isDuplicate = !isShared && chunk.builder.append(rows, row, end) === "duplicate";
     isLastEntryNewest = !isDuplicate && (isNewest || isTied);
@@ -247,19 +251,13 @@ export function appendRows(stream: Stream, range: RowRange, context: AppendConte
 }
 
 /**
- * About ten minutes, in units of a timestamp's high half (2^32 ns). The chunk's time span is
- * checked only after a larger jump.
+ * Just under a day, in units of a timestamp's high half (2^32 ns). Retention deletes a chunk when its
+ * newest line has expired, so no line outlives its period by more than this.
  */
-const TIME_JUMP_HIGH = 140;
-/**
- * The maximum time span of a chunk. A chunk is indexed in every day that it spans, so one line
- * dated 1970 would otherwise put it into twenty thousand tables.
- */
-const MAX_CHUNK_NS = 7n * 86_400n * 1_000_000_000n;
+const MAX_SPAN_HIGH = Math.floor((DAY_MS * 1e6) / 2 ** 32) - 1;
 
-function wouldSpanTooLong(chunk: MemChunk | undefined, time: bigint): boolean {
-  if (chunk === undefined || chunk.builder.rows === 0) return false;
-  return time - chunk.builder.bounds().minTime > MAX_CHUNK_NS;
+function wouldSpanTooLong({ minHigh, maxHigh }: MemChunk, high: number): boolean {
+  return high - minHigh! > MAX_SPAN_HIGH || maxHigh! - high > MAX_SPAN_HIGH;
 }
 
 const NOTHING_DISCARDED: ReadonlyMap<RejectionReason, Discarded> = new Map();
@@ -348,8 +346,11 @@ function addChunk(
   { newChunk, nowMs, settings }: AppendContext,
   full?: MemChunk,
 ): MemChunk {
+  const high = Number(time >> 32n) | 0;
   const chunk: MemChunk = {
     builder: newChunk(time),
+    minHigh: high,
+    maxHigh: high,
     lastUpdatedMs: nowMs,
     bufferedSinceMs: undefined,
     coverage: undefined,

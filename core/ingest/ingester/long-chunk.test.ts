@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { InMemoryServer, START } from "../../../fixtures/http/in-memory-server.ts";
 import { nsToMs } from "../../model/time.ts";
+import { parseChunkKey } from "../../storage/chunk/keys.ts";
 import { IDENTITY_PREFIX } from "../../storage/store/identity.ts";
 
 test("lines years apart stay queryable and create few index tables", async () => {
@@ -46,10 +47,46 @@ test("lines years apart stay queryable and create few index tables", async () =>
     if (key.startsWith("index/")) tables.add(key.split("/")[1]!);
     else if (!key.startsWith(IDENTITY_PREFIX)) chunks++;
   }
-  // The lines fall on six days, with one table each. Lines that are only a day apart share a chunk,
-  // so "a" and "b" have four chunks each, and "c" has one.
-  assert.deepEqual([tables.size, chunks], [6, 9]);
+  // The lines fall on six days, with one table each. Each line has a chunk of its own.
+  assert.deepEqual([tables.size, chunks], [6, 12]);
 });
+
+const HOUR_S = 3600;
+const MONTH_OF_HOURS = Array.from({ length: 720 }, (_, hour) => (hour - 720) * HOUR_S);
+
+for (const [order, seconds] of Object.entries({
+  "in order": MONTH_OF_HOURS,
+  "five minutes apart": Array.from({ length: 2000 }, (_, index) => (index - 2000) * 300),
+  backwards: MONTH_OF_HOURS.toReversed(),
+  shuffled: MONTH_OF_HOURS.map((_, index) => MONTH_OF_HOURS[(index * 137) % 720]!),
+})) {
+  for (const maxChunkAgeMs of [2 * HOUR_S * 1000, 2000 * HOUR_S * 1000]) {
+    test(`no chunk of a backlog spans more than a day: ${order}, max_chunk_age ${maxChunkAgeMs} ms`, async () => {
+      const server = await new InMemoryServer({
+        indexSegments: false,
+        limits: { rejectOldSamples: false, maxQueryLengthMs: 0 },
+        ingester: { acceptLateLines: true, maxChunkAgeMs },
+      }).start();
+      const lines = seconds.map((second): [number, string] => [second, `at ${second}`]);
+      await server.push({ app: "a" }, lines.slice(0, 300));
+      await server.restart();
+      await server.push({ app: "a" }, lines.slice(300));
+      await server.flush();
+      const spansMs: number[] = [];
+      for await (const { key } of server.objects.list("")) {
+        const chunk = parseChunkKey(key);
+        if (chunk !== undefined) spansMs.push(chunk.throughMs - chunk.fromMs);
+      }
+      assert.ok(spansMs.length >= 7 && spansMs.length <= 64, `${spansMs.length} chunks`);
+      assert.ok(Math.max(...spansMs) <= 24 * HOUR_S * 1000, `${Math.max(...spansMs)} ms`);
+      const response = await server.get("query", {
+        query: 'count_over_time({app="a"}[40d])',
+        time: String(START),
+      });
+      assert.match(await response.text(), new RegExp(`"${lines.length}"\\]`));
+    });
+  }
+}
 
 test("late lines go into per-day chunks, and a repeated push creates no duplicates", async () => {
   const server = await new InMemoryServer({

@@ -126,6 +126,9 @@ export interface MemChunk {
   readonly builder: UnflushedChunk;
   /** Set if the chunk takes only late lines of this day, counted from the Unix epoch. */
   lateDay?: number;
+  /** The high halves of its oldest and newest timestamp. Only an open chunk needs them. */
+  minHigh?: number;
+  maxHigh?: number;
   /** When the last entry was appended. Like all times here, it is of the monotonic clock. */
   lastUpdatedMs: number;
   /** When rows were first seen in its memory, since it was last spilled. */

@@ -178,8 +178,11 @@ export class Recovery {
       targetSize: settings.chunkTargetSize,
       codecs,
     });
+    const bounds = builder.rows > 0 ? builder.bounds() : undefined;
     return {
       builder,
+      minHigh: bounds ? Number(bounds.minTime >> 32n) | 0 : Number.POSITIVE_INFINITY,
+      maxHigh: bounds ? Number(bounds.maxTime >> 32n) | 0 : Number.NEGATIVE_INFINITY,
       lastUpdatedMs: toTicksMs(this.#deps.clock, nsToMs(lastUpdated)),
       bufferedSinceMs: undefined,
       closed,
