@@ -124,11 +124,11 @@ test("deleting unflushed lines removes them from chunks, WAL and patterns", asyn
       await until("all delete requests are processed", async () =>
         (await requests.list()).every(({ receipt }) => receipt),
       );
-      // Requests 1 and 2 removed nothing, and request 3 removed 50 lines. The server added a fourth
-      // entry for the 50 replayed lines that request 1 missed.
+      // Requests 1 and 2 removed nothing, and request 3 removed 50 lines. The server repeated
+      // request 1 for the 50 replayed lines that it missed, before and after flushing them.
       assert.deepEqual(
         (await requests.list()).map(({ receipt }) => receipt?.linesRemoved).sort(),
-        [0, 0, 50, 50],
+        [0, 0, 0, 50, 50],
       );
       assert.doesNotMatch(await fetchPatterns("memory"), /swordfish/);
       assert.match(await fetchPatterns("memory"), /this one stays/);

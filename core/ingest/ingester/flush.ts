@@ -102,6 +102,8 @@ const POLL_BACKOFF = { minMs: 50, maxMs: 1000 };
 export class Flusher {
   /** Set if other replicas have the same streams. */
   sharing: SharedFlush | undefined;
+  /** Awaited before each index upload. It must neither reject nor wait for a flush. */
+  beforeIndexing: (() => Promise<void>) | undefined;
   readonly #deps: FlusherDeps;
   /** Chunks that are stored but not yet indexed, with the sink's generation from before the put. */
   #unindexed: (StreamChunk & { generation: number | undefined })[] = [];
@@ -385,6 +387,7 @@ export class Flusher {
   /** Uploads the index of the flushed chunks, and returns whether there were any. */
   async #uploadIndex(): Promise<boolean> {
     if (this.#unindexed.length === 0) return false;
+    await this.beforeIndexing?.();
     const { sink, clock } = this.#deps;
     const { generation } = sink;
     for (const stored of this.#unindexed) {

@@ -130,9 +130,16 @@ export class IngesterRole {
     if (config.bool("compactor.retention_enabled"))
       this.#missedDeletes = new MissedDeletes(context, {
         ingester: this.ingester,
+        disk,
+        getRings: () => ports.cluster().rings,
         openRequests: ports.openDeleteRequests,
         flush: this.flushForDeletes,
         readStoreOutageMs: () => this.lifecycle.storeOutageMs,
+        verifyStore: async () => {
+          await this.storeBinding.checkIfCheap();
+          const { mismatch } = this.storeBinding;
+          if (mismatch !== undefined) throw new Unavailable(mismatch);
+        },
       });
     this.#quorumGuard = new QuorumGuard(context, ports.cluster);
     this.#uploaded = new UploadedChunks(this.storeBinding, {
@@ -173,7 +180,6 @@ export class IngesterRole {
     await replica?.join();
     await rings.lifecycler("ingester").join();
     void replica?.run(signal);
-    if (rings.isShared) void this.#missedDeletes?.watch(rings, signal);
   }
 
   async stop(): Promise<void> {
@@ -217,7 +223,7 @@ export class IngesterRole {
           filters.get(tenant)?.forStream(stream.labels, minTime, maxTime) !== undefined,
       );
       for (const tenant of filters.keys()) this.ingester.purgeStoredLines(tenant);
-      this.#missedDeletes?.noteFlushed(requests);
+      await this.#missedDeletes?.noteFlushed(requests);
       return true;
     } catch (err) {
       this.#context.logger.log("error", "failed to flush for delete requests", { err });
@@ -315,10 +321,12 @@ export class IngesterRole {
 
   /** With retention enabled, this also resubmits the delete requests that the ingester missed. */
   async #replay(signal: AbortSignal): Promise<void> {
-    if (this.#missedDeletes === undefined) return await this.lifecycle.start();
-    const writtenMs = await this.#ports.readLastWalWriteMs();
+    const missedDeletes = this.#missedDeletes;
+    if (missedDeletes === undefined) return await this.lifecycle.start();
+    await missedDeletes.load(await this.#ports.readLastWalWriteMs());
+    this.lifecycle.flusher.beforeIndexing = () => missedDeletes.checkBeforeIndexing();
     await this.lifecycle.start();
-    await this.#missedDeletes.resubmitAfterReplay(writtenMs, signal);
+    await missedDeletes.start(signal);
   }
 
   /**

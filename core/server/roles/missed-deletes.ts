@@ -5,159 +5,241 @@
  */
 import { DEFAULT_RING } from "../../cluster/ring/ring.ts";
 import type { Ingester } from "../../ingest/ingester/ingester.ts";
+import type { Stream } from "../../ingest/ingester/stream.ts";
 import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";
 import type { DeleteRequests } from "../../ports/delete-requests.ts";
+import type { WalDisk } from "../../ports/wal-disk.ts";
 import { type ReplayedRange, repeatedRequests } from "../../storage/deletes/missed-requests.ts";
 import type { FlushForDeletes } from "../grpc/compactor/flush-barrier.ts";
 import { sharesRings } from "../settings/ring-settings.ts";
+import { CheckedDeletes } from "./checked-deletes.ts";
 import type { RoleContext } from "./context.ts";
 import type { Rings } from "./rings.ts";
 
 const RETRY_MS = 10_000;
-/** How long startup waits for the check. After that, the check continues in the background. */
-const START_WAIT_MS = 3000;
+/** How long startup or an index upload waits for a check, which then continues in the background. */
+const CHECK_WAIT_MS = 3000;
 const WATCH_PERIOD_MS = 2000;
 /** Shorter than the time for which a member retains a flushed chunk. */
-const CUT_OFF_CHECK_MS = 60_000;
-const MAX_REMEMBERED_REQUESTS = 1000;
+const ABSENT_CHECK_MS = 60_000;
+/**
+ * How often the applied requests are recorded while nothing is missed. Lines that are pushed again
+ * after such a request would otherwise be taken for missed ones at the next start.
+ */
+const RECORD_PERIOD_MS = 5 * 60_000;
 
+/** A time in which the compactor may have given this ingester up. It ends with a complete check. */
 interface Absence {
   /** When it began, by the wall clock and by the monotonic clock. */
   readonly unixMs: number;
   readonly ticksMs: number;
-  /** While it lasts, requests in progress are left to a later check. */
-  readonly isOver: boolean;
+  /** The lines that the ingester has held during it, which may be flushed by now. */
+  readonly ranges: Map<Stream, ReplayedRange>;
+  /** Whether `ranges` may lack lines that are in memory. */
+  hasNewLines: boolean;
 }
 
 export interface MissedDeletesPorts {
   readonly ingester: Ingester;
+  readonly disk: WalDisk | undefined;
+  readonly getRings: () => Rings;
   readonly openRequests: () => Promise<DeleteRequests>;
   readonly flush: FlushForDeletes;
   readonly readStoreOutageMs: () => number;
+  /** Rejects if the store, and so its list of requests, may be another one. */
+  readonly verifyStore: () => Promise<void>;
 }
 
 export class MissedDeletes {
   readonly #context: RoleContext;
   readonly #ports: MissedDeletesPorts;
-  /** The latest requests for which this ingester has flushed, which it therefore has not missed. */
-  #flushed: string[] = [];
+  readonly #checked: CheckedDeletes;
+  #absence: Absence | undefined;
+  /** When the process was last seen to run. Undefined until the replay has ended. */
+  #observed: Pick<Absence, "unixMs" | "ticksMs"> | undefined;
+  #nextCheckMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: RoleContext, ports: MissedDeletesPorts) {
     this.#context = context;
     this.#ports = ports;
+    this.#checked = new CheckedDeletes(ports.disk, context.logger);
   }
 
-  noteFlushed(requests: readonly DeleteRequest[]): void {
-    this.#flushed = [...this.#flushed, ...requests.map(toKey)].slice(-MAX_REMEMBERED_REQUESTS);
+  /** Call it before the replay. `writtenMs` is when the previous process last wrote to the WAL. */
+  async load(writtenMs: number): Promise<void> {
+    await this.#checked.load();
+    this.#beginAbsence({ unixMs: writtenMs, ticksMs: Number.NEGATIVE_INFINITY });
   }
 
-  /** `writtenMs` is when the previous process last wrote to the WAL. */
-  async resubmitAfterReplay(writtenMs: number, signal: AbortSignal): Promise<void> {
-    const absence = { unixMs: writtenMs, ticksMs: -Infinity, isOver: true };
+  /** Call it after the replay. The checks go on until the signal aborts. */
+  async start(signal: AbortSignal): Promise<void> {
     const { clock } = this.#context;
-    await waitAtMost(
-      { clock, ms: START_WAIT_MS, signal },
-      this.#resubmitWithRetry(absence, signal),
-    );
+    this.#observed = this.#readTime();
+    this.#absence!.hasNewLines = true;
+    const hasLines = this.#collectRanges(this.#absence!).length > 0;
+    const first = this.#checkQuietly({ isOver: true });
+    void first.then(() => this.#watch(signal));
+    if (hasLines) await waitAtMost({ clock, ms: CHECK_WAIT_MS, signal }, first);
   }
 
-  /** Resubmits during and after each time in which the compactor may have given this ingester up. */
-  async watch(rings: Rings, signal: AbortSignal): Promise<void> {
+  noteFlushed(requests: readonly DeleteRequest[]): Promise<void> {
+    return this.#checked.add(requests);
+  }
+
+  /**
+   * Once their index is uploaded, lines leave memory and the WAL, and a restart could no longer check
+   * them. A failure does not hold the upload back, because the credentials may allow only writes.
+   */
+  async checkBeforeIndexing(): Promise<void> {
     const { clock } = this.#context;
+    if (this.#observed !== undefined) this.#observe();
+    const absence = this.#absence;
+    if (absence === undefined) return;
+    // During the replay, each flush has other lines.
+    absence.hasNewLines ||= this.#observed === undefined;
+    if (this.#collectRanges(absence).length === 0) return;
+    const repeated = this.#repeatMissed(absence, { isOver: true }).catch(() => {});
+    await waitAtMost({ clock, ms: CHECK_WAIT_MS }, repeated);
+  }
+
+  async #watch(signal: AbortSignal): Promise<void> {
+    const { clock } = this.#context;
+    for (let wasAbsent = false; ; ) {
+      await clock.sleep(WATCH_PERIOD_MS, signal);
+      if (signal.aborted) return;
+      const isAbsent = this.#observe();
+      if (isAbsent !== wasAbsent || clock.ticksMs() >= this.#nextCheckMs)
+        await this.#checkQuietly({ isOver: !isAbsent });
+      wasAbsent = isAbsent;
+    }
+  }
+
+  /** Begins an absence if there is a sign of one. Returns whether its cause still lasts. */
+  #observe(): boolean {
+    const rings = this.#ports.getRings();
     const ring = rings.ring("ingester");
     const timeoutMs =
       rings.config("ingester").lookup.heartbeatTimeoutMs || DEFAULT_RING.heartbeatTimeoutMs;
-    const readTime = (agoMs = 0) => ({
-      unixMs: clock.nowMs() - agoMs,
-      ticksMs: clock.ticksMs() - agoMs,
-    });
-    let since: Omit<Absence, "isOver"> | undefined;
-    let checkedMs = -Infinity;
-    for (let before = readTime(); !signal.aborted; ) {
-      await clock.sleep(WATCH_PERIOD_MS, signal);
-      const now = readTime();
-      // The monotonic clock stands still while a machine is suspended.
-      const elapsedMs = Math.max(now.ticksMs - before.ticksMs, now.unixMs - before.unixMs);
-      if (elapsedMs > WATCH_PERIOD_MS + timeoutMs / 2) since ??= before;
-      before = now;
-      const isCutOff =
-        !rings.history?.isStandalone &&
-        ring.healthy("reporting").length <= Math.max(1, ring.instances().length / 2);
-      if (isCutOff) since ??= readTime(timeoutMs);
-      // A compactor that cannot ask assumes that lines are stored within the flush delay.
-      const outageMs = this.#ports.readStoreOutageMs();
-      if (outageMs > 0) since ??= readTime(outageMs);
-      if (outageMs > 0 && !isCutOff) continue;
-      if (since === undefined || (isCutOff && now.ticksMs - checkedMs < CUT_OFF_CHECK_MS)) continue;
-      await this.#resubmitWithRetry({ ...since, isOver: !isCutOff }, signal);
-      checkedMs = now.ticksMs;
-      since = isCutOff ? now : undefined;
-    }
+    const before = this.#observed!;
+    const now = this.#readTime();
+    this.#observed = now;
+    // The monotonic clock stands still while a machine is suspended.
+    const elapsedMs = Math.max(now.ticksMs - before.ticksMs, now.unixMs - before.unixMs);
+    if (elapsedMs > WATCH_PERIOD_MS + timeoutMs / 2) this.#beginAbsence(before);
+    const isCutOff =
+      rings.isShared &&
+      !rings.history?.isStandalone &&
+      ring.healthy("reporting").length <= Math.max(1, ring.instances().length / 2);
+    if (isCutOff) this.#beginAbsence(this.#readTime(timeoutMs));
+    // A compactor that cannot ask assumes that lines are stored within the flush delay.
+    const outageMs = this.#ports.readStoreOutageMs();
+    if (outageMs > 0) this.#beginAbsence(this.#readTime(outageMs));
+    return isCutOff || outageMs > 0;
   }
 
-  async #resubmitWithRetry(absence: Absence, signal: AbortSignal): Promise<void> {
+  #beginAbsence(since: Pick<Absence, "unixMs" | "ticksMs">): void {
+    if (this.#absence === undefined) this.#nextCheckMs = Number.NEGATIVE_INFINITY;
+    this.#absence ??= { ...since, ranges: new Map(), hasNewLines: true };
+    this.#absence.hasNewLines = true;
+  }
+
+  #readTime(agoMs = 0): Pick<Absence, "unixMs" | "ticksMs"> {
+    const { clock } = this.#context;
+    return { unixMs: clock.nowMs() - agoMs, ticksMs: clock.ticksMs() - agoMs };
+  }
+
+  async #checkQuietly({ isOver }: { isOver: boolean }): Promise<void> {
     const { clock, logger } = this.#context;
-    const ranges = [...this.#listRanges(absence)];
-    while (ranges.length > 0 && !signal.aborted) {
-      try {
-        const repeated = await this.#resubmit(absence, ranges);
-        if (repeated.length > 0 && absence.isOver) await this.#flushFor(repeated, ranges);
-        return;
-      } catch (err) {
+    let delayMs = isOver ? RECORD_PERIOD_MS : ABSENT_CHECK_MS;
+    try {
+      await this.#check({ isOver });
+    } catch (err) {
+      if (this.#absence !== undefined) delayMs = RETRY_MS;
+      if (isOver && this.#absence?.ranges.size)
         logger.log("warn", "unflushed lines are not yet checked against delete requests", { err });
-        await clock.sleep(RETRY_MS, signal);
-      }
     }
+    // An absence may have begun meanwhile.
+    if (isOver && this.#absence !== undefined) delayMs = RETRY_MS;
+    this.#nextCheckMs = clock.ticksMs() + delayMs;
+  }
+
+  async #check({ isOver }: { isOver: boolean }): Promise<void> {
+    const absence = this.#absence;
+    const started = this.#readTime();
+    if (absence === undefined) {
+      const applied = (await this.#listRequests()).filter(isApplied);
+      this.#observe();
+      if (this.#absence === undefined) await this.#checked.add(applied);
+      return;
+    }
+    const { applied, repeated, ranges } = await this.#repeatMissed(absence, { isOver });
+    if (repeated.length > 0 && isOver) await this.#flushFor(repeated, ranges);
+    // Each request that is added here has either missed nothing or been repeated.
+    this.#checked.isComplete = true;
+    await this.#checked.add(applied);
+    this.#absence = undefined;
+    if (!isOver) this.#beginAbsence(started);
   }
 
   /**
    * A repeated request is as old as its original, so a compactor that cannot ask does not wait for
-   * the lines. They are flushed now, and a request that was applied before that is repeated again.
+   * the lines, and may have begun to apply it. They are flushed now, and it is repeated once more.
    */
   async #flushFor(repeated: DeleteRequest[], ranges: readonly ReplayedRange[]): Promise<void> {
-    const { config, clock } = this.#context;
-    if (!sharesRings(config)) return;
     if (!(await this.#ports.flush(repeated))) throw new Unavailable("they could not be flushed");
-    const tooEarly = (await this.#listRequests()).filter(
-      ({ tenant, id, status, receipt }) =>
-        (status === "processed" || receipt !== undefined) &&
-        repeated.some((request) => request.tenant === tenant && request.id === id),
-    );
-    await this.#add(repeatedRequests(tooEarly, ranges, Math.floor(clock.nowMs())));
+    const again = repeatedRequests(repeated, ranges, Math.floor(this.#context.clock.nowMs()));
+    await this.#add(again);
+    await this.#checked.add(again);
   }
 
   /** A member that wakes up may flush before it notices, so recently indexed chunks count too. */
-  *#listRanges({ ticksMs }: Absence): Generator<ReplayedRange> {
-    for (const instance of this.#ports.ingester.instances()) {
-      for (const { labels, chunks } of instance.streams()) {
-        for (const { builder, expiresMs = Infinity } of chunks) {
-          if (builder.rows > 0 && expiresMs >= ticksMs)
-            yield { tenant: instance.tenant, labels, ...builder.bounds() };
+  #collectRanges(absence: Absence): ReplayedRange[] {
+    const { ranges, ticksMs } = absence;
+    for (const instance of absence.hasNewLines ? this.#ports.ingester.instances() : []) {
+      for (const stream of instance.streams()) {
+        for (const { builder, expiresMs = Infinity } of stream.chunks) {
+          if (builder.rows === 0 || expiresMs < ticksMs) continue;
+          const bounds = builder.bounds();
+          const { minTime, maxTime } = ranges.get(stream) ?? bounds;
+          ranges.set(stream, {
+            tenant: instance.tenant,
+            labels: stream.labels,
+            minTime: minTime < bounds.minTime ? minTime : bounds.minTime,
+            maxTime: maxTime > bounds.maxTime ? maxTime : bounds.maxTime,
+          });
         }
       }
     }
+    absence.hasNewLines = false;
+    return [...ranges.values()];
   }
 
-  /** A request was missed if it was processed during the absence, or may be in progress elsewhere. */
-  async #resubmit(
-    { unixMs, isOver }: Absence,
-    ranges: readonly ReplayedRange[],
-  ): Promise<DeleteRequest[]> {
+  /**
+   * A request was missed if it was applied since the last check, or may be in progress elsewhere.
+   * While the absence lasts, requests in progress are left to a later check.
+   */
+  async #repeatMissed(absence: Absence, { isOver }: { isOver: boolean }) {
+    const { unixMs } = absence;
     const { config, clock, limits } = this.#context;
     const processableBeforeMs = clock.nowMs() - config.ms("compactor.delete_request_cancel_period");
+    const requests = await this.#listRequests();
+    const applied = requests.filter(isApplied);
     const isMissed = (request: DeleteRequest) => {
-      const { tenant, status, receipt, createdMs } = request;
-      if (this.#flushed.includes(toKey(request))) return false;
-      if (status === "processed" || receipt) return (receipt?.processedMs ?? 0) > unixMs;
+      const { tenant, receipt, createdMs } = request;
+      if (this.#checked.has(request)) return false;
+      // Without a record, as in a WAL of Loki's, only the time tells.
+      if (isApplied(request))
+        return this.#checked.isComplete || (receipt?.processedMs ?? 0) > unixMs;
       const deletesPhysically = limits.forTenant(tenant).deletionMode === "filter-and-delete";
       return isOver && sharesRings(config) && deletesPhysically && createdMs < processableBeforeMs;
     };
-    const missed = (await this.#listRequests()).filter(isMissed);
+    const missed = requests.filter(isMissed);
+    const ranges = missed.length > 0 ? this.#collectRanges(absence) : [];
     const repeated = repeatedRequests(missed, ranges, Math.floor(unixMs));
-    await this.#add(repeated);
-    return repeated;
+    await this.#add(repeated.filter(({ id }) => !requests.some((other) => other.id === id)));
+    return { applied, repeated, ranges };
   }
 
   /**
@@ -165,6 +247,7 @@ export class MissedDeletes {
    * finishes between the two calls would seem not to be applied. A damaged request is left out.
    */
   async #listRequests(): Promise<DeleteRequest[]> {
+    await this.#ports.verifyStore();
     const requests = await this.#ports.openRequests();
     return [...(await requests.rewritten()), ...(await requests.list())];
   }
@@ -189,7 +272,6 @@ export class MissedDeletes {
   }
 }
 
-/** The parts of a request share its ID. */
-function toKey({ tenant, id, startMs }: DeleteRequest): string {
-  return `${tenant} ${id} ${startMs}`;
+function isApplied({ status, receipt }: DeleteRequest): boolean {
+  return status === "processed" || receipt !== undefined;
 }

@@ -14,6 +14,7 @@ import { MemberClock } from "../../sim/member-clock.ts";
 import { Random } from "../../sim/random.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { LEASE_PREFIX } from "../../storage/compactor/keys.ts";
+import { BucketDeleteRequests } from "../../storage/deletes/bucket-request-store.ts";
 import { IDENTITY_PREFIX } from "../../storage/store/identity.ts";
 import { listKeys } from "../../storage/store/objects/list-keys.ts";
 import { IDENTITY_FILE } from "../../storage/wal/identity-file.ts";
@@ -36,6 +37,8 @@ class Machine {
   clock = new MemberClock(this.time);
   server!: SimServer;
   hasCompactor = false;
+  hasDeletes = false;
+  walWrittenMs = 0;
   beforePut = (_key: string) => {};
 
   get ingester() {
@@ -68,6 +71,7 @@ class Machine {
       ],
       config: {
         "storage_config.index_segments": false,
+        "compactor.retention_enabled": this.hasDeletes,
         "compactor.compaction_interval": msToNs(30_000),
       },
       ingester: { chunkIdlePeriodMs: 60_000, chunkRetainPeriodMs: 60_000 },
@@ -90,7 +94,7 @@ class Machine {
       },
       measureDisk: async () => undefined,
       walDisk: this.disk,
-      walWrittenMs: 0,
+      walWrittenMs: this.walWrittenMs,
       indexFolder: new MemoryObjectStore(),
       network: undefined,
     });
@@ -105,6 +109,7 @@ class Machine {
     const body = { bytes, contentType: "application/json", contentEncoding: "" };
     await this.run(this.server.distributor!.push(SINGLE_TENANT, body));
     this.lines.push(line);
+    this.walWrittenMs = this.clock.nowMs();
   }
 
   flush(): Promise<void> {
@@ -426,6 +431,93 @@ test("the loss of a WAL without an identity file covers all tenants and earlier 
   await machine.start();
   const throughMs = machine.time.nowMs() - 100 * HOUR_MS;
   await assert.rejects(machine.query({ throughMs, tenant: "other" as Tenant }), LOSS);
+});
+
+/** Returns a server that honours delete requests, with a line in its WAL. */
+async function startDeleting(): Promise<Machine> {
+  const machine = await Object.assign(new Machine(), { hasDeletes: true }).start();
+  await machine.push();
+  return machine;
+}
+
+/** Processes a request for the last hour, as a `lokits compact` that cannot ask the server would. */
+async function deleteElsewhere({ store: objects, time: clock }: Machine): Promise<void> {
+  const requests = new BucketDeleteRequests({ objects, clock, logger: NOOP_LOGGER });
+  const nowMs = clock.nowMs();
+  const range = { startMs: nowMs - HOUR_MS, endMs: nowMs, createdMs: nowMs };
+  const request = { tenant: SINGLE_TENANT, id: "0000abcd", part: 0, query: '{app="x"}', ...range };
+  await requests.add([{ ...request, status: "received" }]);
+  const counts = { linesMatched: 0, linesRemoved: 0, chunksRemoved: 0, chunksRewritten: 0 };
+  await requests.process(SINGLE_TENANT, request.id, 0, { processedMs: nowMs, ...counts });
+}
+
+/** Lets the store refuse the server while `during` runs. */
+async function inOutage(machine: Machine, during: () => Promise<unknown>): Promise<void> {
+  const { store } = machine;
+  machine.store = new MemoryObjectStore();
+  machine.store.faults.add({ op: "*" });
+  await during();
+  machine.store = store;
+}
+
+const MISSED_DELETES: Record<string, (machine: Machine) => Promise<unknown>> = {
+  "an outage and a later push, with two restarts": async (machine) => {
+    await deleteElsewhere(machine);
+    await inOutage(machine, async () => {
+      for (let start = 0; start < 2; start++) {
+        await machine.time.advance(5000);
+        await machine.push(undefined, "other");
+        await machine.start();
+      }
+    });
+    await machine.time.advance(15_000);
+  },
+  "an outage that a flush and a kill end": async (machine) => {
+    await deleteElsewhere(machine);
+    await inOutage(machine, () => machine.time.advance(50_000));
+    await machine.flush();
+    await machine.start();
+  },
+  "a clock that was ahead at the last push": async (machine) => {
+    machine.walWrittenMs += 24 * HOUR_MS;
+    await deleteElsewhere(machine);
+    await machine.start();
+  },
+};
+
+for (const [cause, miss] of Object.entries(MISSED_DELETES)) {
+  test(`deleted lines do not return after ${cause}`, async () => {
+    const machine = await startDeleting();
+    const throughMs = machine.time.nowMs();
+    await machine.time.advance(1000);
+    await miss(machine);
+    // A processed request hides its lines for an hour anyway.
+    machine.clock.skewMs = 3 * HOUR_MS;
+    assert.deepEqual(await machine.query({ throughMs }), []);
+  });
+}
+
+test("a request is repeated once more after its lines are flushed", async () => {
+  const machine = await startDeleting();
+  await deleteElsewhere(machine);
+  const keys: string[] = [];
+  machine.beforePut = (key) => keys.push(key);
+  await machine.start();
+  await machine.time.advance(5000);
+  const indexed = keys.findIndex((key) => key.startsWith("index/"));
+  assert.ok(indexed >= 0 && keys.slice(indexed).some((key) => key.includes("delete")), `${keys}`);
+});
+
+test("lines that are pushed again after a request was processed survive a restart", async () => {
+  const machine = await startDeleting();
+  await machine.flush();
+  const timeMs = machine.time.nowMs();
+  await deleteElsewhere(machine);
+  await machine.time.advance(6 * 60_000);
+  await machine.push(timeMs);
+  await machine.start();
+  await machine.time.advance(15_000);
+  assert.equal((await machine.run(machine.server.requests.list())).length, 1);
 });
 
 for (const skewMs of [-24 * HOUR_MS, 24 * HOUR_MS]) {
