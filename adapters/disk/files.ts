@@ -5,6 +5,7 @@ import { dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { Unavailable } from "../../core/model/errors.ts";
+import { fullSync } from "./full-sync.ts";
 
 /**
  * Whether a write with O_DSYNC is as durable as a write and an fdatasync. Using the flag saves one
@@ -81,7 +82,7 @@ export async function createSyncedFile(path: string, bytes: Uint8Array): Promise
   const file = await open(path, "wx");
   try {
     await file.writeFile(bytes);
-    await file.sync();
+    await (fullSync?.(file.fd) ?? file.sync());
   } finally {
     await file.close();
   }

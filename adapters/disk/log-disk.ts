@@ -16,6 +16,7 @@ import {
   syncNewFolders,
   wrapDiskErrors,
 } from "./files.ts";
+import { fullSync } from "./full-sync.ts";
 import { InlineReader, isOnLocalDisk } from "./inline-reader.ts";
 
 const SYNCED_APPEND_FLAGS =
@@ -103,7 +104,7 @@ async function openToAppend(path: string, options: AppendOptions): Promise<WalFi
     },
     sync: async () => {
       // datasync persists the file size, and skips only the timestamps.
-      if (!usesSyncedWrites) await wrapDiskErrors(path, file.datasync());
+      if (!usesSyncedWrites) await wrapDiskErrors(path, fullSync?.(file.fd) ?? file.datasync());
     },
     close: async () => {
       isClosing = true;
