@@ -113,6 +113,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "cmd/e2e/thanos-objstore.test.ts",
   "cmd/e2e/tls.test.ts",
   "cmd/e2e/upgrade-member.test.ts",
+  "cmd/e2e/upgrade-shared-rows.test.ts",
   "cmd/e2e/wal-loss.test.ts",
   "cmd/e2e/unread-tables.test.ts",
   "cmd/e2e/upgrade-mid-merge.test.ts",
