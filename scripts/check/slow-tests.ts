@@ -115,6 +115,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "cmd/e2e/upgrade-member.test.ts",
   "cmd/e2e/upgrade-shared-rows.test.ts",
   "cmd/e2e/wal-loss.test.ts",
+  "cmd/e2e/wrong-store.test.ts",
   "cmd/e2e/unread-tables.test.ts",
   "cmd/e2e/upgrade-mid-merge.test.ts",
   "cmd/edge/ended-requests.test.ts",

@@ -120,6 +120,12 @@ export class StoreBinding implements ChunkSink {
     return (await waitAtMost(timeout, Promise.all(checks))) !== undefined;
   }
 
+  /** Rejects if a store is known not to be the recorded one. */
+  async verifyIfCheap(): Promise<void> {
+    await this.checkIfCheap();
+    if (this.mismatch !== undefined) throw new Unavailable(this.mismatch);
+  }
+
   /** Compares without writing anything. */
   async hasRecordedStores(): Promise<boolean> {
     for (const store of this.#stores) {

@@ -142,6 +142,8 @@ export interface IngesterAdmin {
   shutdown(options: ShutdownOptions): Promise<boolean>;
   /** Accepts a store that is not the recorded one. Absent where none is recorded. */
   readonly confirmStore?: () => Promise<void>;
+  /** Rejects while the store is not the recorded one. */
+  readonly verifyStore?: () => Promise<void>;
   /** Accepts what a damaged WAL has lost, and returns it. Absent where there is no WAL. */
   readonly acceptLoss?: () => Promise<WalLoss | undefined>;
   /** The marker that makes the next stop flush; undefined when no path for it is configured. */

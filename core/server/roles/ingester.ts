@@ -135,11 +135,7 @@ export class IngesterRole {
         openRequests: ports.openDeleteRequests,
         flush: this.flushForDeletes,
         readStoreOutageMs: () => this.lifecycle.storeOutageMs,
-        verifyStore: async () => {
-          await this.storeBinding.checkIfCheap();
-          const { mismatch } = this.storeBinding;
-          if (mismatch !== undefined) throw new Unavailable(mismatch);
-        },
+        verifyStore: () => this.storeBinding.verifyIfCheap(),
       });
     this.#quorumGuard = new QuorumGuard(context, ports.cluster);
     this.#uploaded = new UploadedChunks(this.storeBinding, {
@@ -268,6 +264,7 @@ export class IngesterRole {
       ...(marker === undefined ? {} : { shutdownMarker: marker }),
       flush: () => this.lifecycle.flush(FLUSH_WAIT_MS),
       confirmStore: () => this.storeBinding.confirm(),
+      verifyStore: () => this.storeBinding.verifyIfCheap(),
       acceptLoss: () => this.lifecycle.acceptLoss(),
       shutdown: async ({ flush, deleteRingTokens, terminate }) => {
         if (this.#hasBegunToStop()) return false;

@@ -8,7 +8,7 @@ import { getLabelPolicy } from "../http/label-policy.ts";
 import { createQueryLog } from "../http/query-log.ts";
 import { QueryTracker } from "../http/query-tracker.ts";
 import type { ReadRouteDeps } from "../http/read-request.ts";
-import type { Route } from "../http/route.ts";
+import { type Handler, type Route, requiredAccess } from "../http/route.ts";
 import { mountRoutes } from "../http/router.ts";
 import { RunningQueries, runningQueryRoutes } from "../http/running-queries.ts";
 import { DEFAULT_HTTP_SETTINGS, type HttpSettings, type Services } from "../http/services.ts";
@@ -98,7 +98,10 @@ export function createRoutes(
   if (services.limitsPage !== undefined) {
     routes.push(...drilldownRoutes(services.limitsPage, services, settings));
   }
-  routes.push(...extraRoutes);
+  const verifyStore = ingester?.verifyStore;
+  routes.push(
+    ...extraRoutes.map((route) => (verifyStore ? guardChanges(route, verifyStore) : route)),
+  );
   if (!routes.some(({ path }) => path === NO_MEMBERLIST.path)) routes.push(NO_MEMBERLIST);
   if (query !== undefined) {
     const paths = new Set(routes.map(({ path }) => path));
@@ -110,6 +113,15 @@ export function createRoutes(
   }
   routes.push(openApiRoute(routes, services, settings));
   return routes;
+}
+
+/** Rules and delete requests that went to a wrong store would be gone when the right one is back. */
+function guardChanges(route: Route, verifyStore: () => Promise<void>): Route {
+  const methods = Object.entries(route.methods).map(([method, handler]) => {
+    const guarded: Handler = (call) => verifyStore().then(() => handler(call));
+    return [method, requiredAccess(route, method) === "admin" ? guarded : handler];
+  });
+  return { ...route, methods: Object.fromEntries(methods) };
 }
 
 /** Creates the querier's routes, except for tail. `explain` serves the log of slow queries. */
