@@ -2,6 +2,7 @@
  * Builds the agent's jobs. A job is the compiled pipeline of one promtail scrape config, wired to
  * the runtime's clock, logger and metrics.
  */
+
 import { openGeoIpDatabase } from "../../adapters/geoip/geoip.ts";
 import type { CollectorHooks } from "../../core/agent/collector-hooks.ts";
 import type { AgentConfig, ScrapeConfig } from "../../core/agent/config/config.ts";
@@ -9,6 +10,7 @@ import { compilePipeline, type Inspector } from "../../core/agent/pipeline.ts";
 import { PipelineMetrics } from "../../core/agent/pipeline-metrics.ts";
 import type { Job } from "../../core/agent/processor.ts";
 import type { StageDeps } from "../../core/agent/stage.ts";
+import { ContainerFilesStage } from "../../core/agent/stages/container-files.ts";
 import { sprigFunctions } from "../../core/lib/template/sprig/sprig.ts";
 import { type Logger, NOOP_LOGGER } from "../../core/ports/logger.ts";
 import { type Meter, NOOP_METER } from "../../core/ports/meter.ts";
@@ -76,7 +78,11 @@ function createJob(
       job.pausedUntilMs = Math.max(job.pausedUntilMs, clock.ticksMs() + ms);
     },
   };
-  const pipeline = compilePipeline(stages, stageDeps, inspector);
+  const configured = compilePipeline(stages, stageDeps, inspector);
+  const pipeline =
+    collector !== undefined && jobName === "files"
+      ? configured.prepend("container files", new ContainerFilesStage(stageDeps))
+      : configured;
   const job: Job = { name: jobName, pipeline, pausedUntilMs: 0, collector };
   return job;
 }

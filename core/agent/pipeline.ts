@@ -164,6 +164,11 @@ export class Pipeline {
     return this.#stages.length === 0;
   }
 
+  /** Returns a pipeline that runs one more stage before these. */
+  prepend(name: string, stage: Stage): Pipeline {
+    return new Pipeline([{ name, stage }, ...this.#stages], this.#inspector);
+  }
+
   run(entry: Entry, next: Next): void {
     this.#runFrom(0, entry, next);
   }

@@ -190,7 +190,8 @@ test("every event is stored once through kills, restarts, rotations and removals
       line.replace(/\d{4}([-/])\d\d\1\d\d/, (_, separator) => yesterday.replaceAll("-", separator));
     const nextLines = () => {
       const lines = RECORDED_TRACES[eventCount++ % RECORDED_TRACES.length]!.lines.map(redate);
-      const last = `served ${eventCount} ${"é".repeat(eventCount % 7 === 0 ? 20_000 : 1)}`;
+      // A line without a time or a level would continue a record that starts with a time.
+      const last = `INFO served ${eventCount} ${"é".repeat(eventCount % 7 === 0 ? 20_000 : 1)}`;
       ledger.push("repeated", "repeated", lines.join("\n").replace(/^\n|\n$/g, ""), last);
       return ["repeated", "repeated", ...lines, last];
     };

@@ -291,9 +291,10 @@ export async function* readLineBatches(
       fromUtf8(text, starts[row]!, ends[row]!),
     );
     const metadata: Labels[] = [];
-    reader.timestamper.labels.read(text, bounds, ({ labels, message }, _, record) => {
+    reader.timestamper.labels.read(text, bounds, ({ labels, message }, _, record, pieceLevel) => {
       if (record !== undefined) return void metadata.push(withRecordFields(labels, record));
-      const level = detectsLevel ? messageLevel(message) : "";
+      // Without a level, a server or a search would take one from the words of a piece.
+      const level = pieceLevel ?? (detectsLevel ? messageLevel(message) : "");
       metadata.push(level === "" ? labels : [...labels, [DETECTED_LEVEL, level]]);
     });
     yield { lines, times, hasOwnTime, metadata, records, bytes: text.length };

@@ -36,7 +36,7 @@ function createStage(config: YamlValue = null) {
 test("interleaved streams give each event once, wherever a crash interrupts them", () => {
   const events = fc
     .array(fc.constantFrom(...RECORDED_TRACES), { maxLength: 4 })
-    .map((traces) => traces.flatMap(({ lines }) => [lines, ["served"]]));
+    .map((traces) => traces.flatMap(({ lines }) => [lines, ["INFO served"]]));
   const choices = fc.infiniteStream(fc.boolean());
   fc.assert(
     fc.property(events, events, choices, fc.nat(), (stdout, stderr, choice, crash) => {

@@ -1,5 +1,6 @@
 /**
- * The `stack_traces` stage: joins the lines of each stack trace into one entry.
+ * The `stack_traces` stage: joins the lines of each record, such as a message and its stack trace,
+ * into one entry.
  *
  * A source may interleave several streams, such as stdout and stderr, but has one read position.
  * Its lines therefore leave the stage in order, and only up to a point that no trace spans. Reading
@@ -8,7 +9,8 @@
 import { utf8Size } from "../../lib/bytes/text.ts";
 import { parseByteSize } from "../../lib/go/byte-size.ts";
 import { GoError } from "../../lib/go/go-error.ts";
-import { MAX_TRACE_LINES, StackTraceGrouper } from "../../lib/log-format/stack-trace.ts";
+import { RecordGrouper } from "../../lib/log-format/record-grouper.ts";
+import { MAX_TRACE_LINES } from "../../lib/log-format/stack-trace.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Entry } from "../entry.ts";
 import type { BufferingStage, Next, StageDeps } from "../stage.ts";
@@ -54,7 +56,7 @@ export class StackTracesStage implements BufferingStage {
     const nowMs = this.#clock.ticksMs();
     for (const [key, queue] of this.#sources) {
       queue.expire(nowMs, next);
-      if (queue.lines.length === 0) this.#sources.delete(key);
+      if (queue.isIdle) this.#sources.delete(key);
     }
   }
 
@@ -68,7 +70,7 @@ export class StackTracesStage implements BufferingStage {
 }
 
 interface Stream {
-  readonly grouper: StackTraceGrouper<WaitingLine>;
+  readonly grouper: RecordGrouper<WaitingLine>;
   lastTime: bigint;
   lastArrivalMs: number;
 }
@@ -99,10 +101,14 @@ class SourceQueue {
     this.#maxBytes = maxBytes;
   }
 
+  get isIdle(): boolean {
+    return this.lines.length === 0 && this.#streams.size === 0;
+  }
+
   add(entry: Entry, arrivalMs: number, next: Next): void {
     let stream = this.#streams.get(entry.labels.text);
     if (stream === undefined) {
-      const grouper = new StackTraceGrouper(assignGroup);
+      const grouper = new RecordGrouper(assignGroup);
       stream = { grouper, lastTime: entry.time, lastArrivalMs: arrivalMs };
       this.#streams.set(entry.labels.text, stream);
     }
@@ -123,11 +129,14 @@ class SourceQueue {
       next,
       ({ entry, stream }) =>
         !entry.origin?.reader.hasMore &&
-        (nowMs - stream.lastArrivalMs >= SILENCE_MS ||
+        (nowMs - stream.lastArrivalMs >= (stream.grouper.isRoutine ? PAUSE_MS : SILENCE_MS) ||
           nowMs - this.lines[0]!.arrivalMs >= MAX_DELAY_MS),
     );
-    for (const [key, { grouper }] of this.#streams)
-      if (grouper.oldest === undefined) this.#streams.delete(key);
+    // An active stream is kept, because its grouper has learnt whether its records have times.
+    const waiting = new Set(this.lines.map(({ stream }) => stream));
+    for (const [key, stream] of this.#streams)
+      if (!waiting.has(stream) && nowMs - stream.lastArrivalMs >= SILENCE_MS)
+        this.#streams.delete(key);
   }
 
   /** Emits what is complete. `isDue` decides whether to stop waiting for an undecided line. */

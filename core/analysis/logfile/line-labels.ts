@@ -8,6 +8,7 @@ import { UNDECIDED } from "../../lib/bytes/scan-kernel.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { STEP_MARKERS, WRAPPERS } from "../../lib/log-format/formats.ts";
 import { messageLevel } from "../../lib/log-format/message-level.ts";
+import type { TimedRecord } from "../../lib/log-format/timed-record.ts";
 import {
   DOCKER_START,
   JSON_PREFIX,
@@ -20,6 +21,7 @@ import { DETECTED_LEVEL, LEVELS } from "../../model/levels.ts";
 import { MetadataBuilder } from "../../model/metadata-builder.ts";
 import { createJsonLevelReader, scanJsonLevels } from "./json-level.ts";
 import { type Rows, rowTexts } from "./line-splitter.ts";
+import { hasTimedRecords, PieceFinder } from "./record-pieces.ts";
 import { type LogRecord, mergeFields, type RecordFormat, readRecord } from "./records/record.ts";
 
 /** A label with all fields of a record as one JSON object. It is set only for queries that read it. */
@@ -44,6 +46,10 @@ export interface LabelState {
   /** The steps that are open at the start of the current buffer, innermost last. */
   readonly steps: readonly string[];
   readonly records?: RecordFormat | undefined;
+  /** Whether the log's records start with a time, so that other lines continue them. */
+  readonly isTimed?: boolean;
+  /** The record that is open at the start of the current buffer. */
+  readonly openRecord?: TimedRecord | undefined;
 }
 
 /**
@@ -80,21 +86,38 @@ export class LineLabels {
       ...this.state,
       probedBytes: probedBytes + text.length,
       hasSteps: STEP_HINTS.some((hint) => head.includes(hint)),
+      isTimed: this.state.isTimed ?? hasTimedRecords(text),
     };
+  }
+
+  /** Whether lines can be pieces of records. The lines of CI jobs and of exports stand alone. */
+  get hasPieces(): boolean {
+    const { isTimed, hasSteps, records } = this.state;
+    return isTimed === true && !hasSteps && records === undefined;
   }
 
   /** Updates the open steps to the end of a buffer. Call it before processing the next buffer. */
   advancePast(text: Uint8Array): void {
     if (this.state.hasSteps)
       this.state = { ...this.state, steps: stepsAfter(this.state.steps, fromUtf8(text)) };
+    const finder = this.#findPieces(text);
+    if (finder !== undefined) this.state = { ...this.state, openRecord: finder.finish() };
   }
 
-  /** Calls `visit` with each row's message and labels. The rows must be in buffer order. */
+  #findPieces(text: Uint8Array): PieceFinder | undefined {
+    return this.hasPieces ? new PieceFinder(text, this.state.openRecord) : undefined;
+  }
+
+  /**
+   * Calls `visit` with each row's message and labels. The rows must be in buffer order. A piece of a
+   * record gets the level "unknown" if its words would give it another.
+   */
   read(
     text: Uint8Array,
     rows: Rows,
-    visit: (line: Unwrapped, row: number, record?: LogRecord) => void,
+    visit: (line: Unwrapped, row: number, record?: LogRecord, pieceLevel?: string) => void,
   ): void {
+    const pieces = this.#findPieces(text);
     const { records } = this.state;
     const lineAt = rowTexts(text, rows);
     let { steps } = this.state;
@@ -109,15 +132,23 @@ export class LineLabels {
         steps = stepsAfter(steps, line);
         scannedTo = rows.ends[row]!;
       }
-      visit(withStep(unwrap(line), steps), row, records && readRecord(line, records));
+      const unwrapped = withStep(unwrap(line), steps);
+      let pieceLevel = pieces?.findPieceLevel(line, rows.starts[row]!);
+      if (pieceLevel === "" && messageLevel(unwrapped.message) !== "") pieceLevel = "unknown";
+      visit(unwrapped, row, records && readRecord(line, records), pieceLevel);
     }
   }
 
   /** Returns the labels of all rows as a structured metadata column. */
   column(text: Uint8Array, rows: Rows, { hasRecordLabel = false } = {}): MetadataColumn {
     const column = new MetadataBuilder();
-    const addRow = ({ message, labels }: Unwrapped, _row?: number, record?: LogRecord) => {
-      const level = record?.level ?? messageLevel(message);
+    const addRow = (
+      { message, labels }: Unwrapped,
+      _row?: number,
+      record?: LogRecord,
+      pieceLevel?: string,
+    ) => {
+      const level = record?.level ?? pieceLevel ?? messageLevel(message);
       if (hasRecordLabel && record !== undefined)
         column.add(RECORD_LABEL, mergeFields(message, record));
       if (level !== "") column.add(DETECTED_LEVEL, level);
@@ -129,6 +160,7 @@ export class LineLabels {
     const { hasSteps, records } = this.state;
     if (
       hasSteps ||
+      this.hasPieces ||
       records !== undefined ||
       count === 0 ||
       readLevel(starts[0]!, ends[0]!) === undefined

@@ -12,6 +12,7 @@ import { labelValue } from "../../lib/labels/labels.ts";
 import { fieldLevel, type LevelFieldSettings } from "../../lib/log-format/field-level.ts";
 import { decodeLinePrefix, firstNonEmpty, lineEnd } from "../../lib/log-format/line-fields.ts";
 import { lineLevel } from "../../lib/log-format/line-level.ts";
+import { levelByName } from "../../lib/log-format/message-level.ts";
 import type { Block } from "../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { Labels } from "../../model/labels.ts";
@@ -70,12 +71,17 @@ export function* withLevels(
       result.push(new BatchStream({ batch: adder.result, first, end }, labels, labelText));
     } else {
       const rows = yield* addMetadata(stream.rows, (row, lookup) => {
+        const name = streamLevel ?? firstNonEmpty(fields, (name) => lookup(name) ?? "");
+        const byNumber = severityToLevel(lookup(SEVERITY_NUMBER));
+        // Loki keeps a name that it does not know, such as `SEVERE`, which `level=error` would miss.
+        const known =
+          settings.discoverLogFormats && name !== undefined
+            ? (LEVEL_NAMES.get(name.toLowerCase()) ??
+              (byNumber === "unknown" ? undefined : byNumber) ??
+              levelByName(name))
+            : undefined;
         const level =
-          lookup(DETECTED_LEVEL) ??
-          streamLevel ??
-          firstNonEmpty(fields, (name) => lookup(name) ?? "") ??
-          severityToLevel(lookup(SEVERITY_NUMBER)) ??
-          detectInLine(first + row);
+          lookup(DETECTED_LEVEL) ?? known ?? name ?? byNumber ?? detectInLine(first + row);
         return [[DETECTED_LEVEL, normalizeLevel(level)]];
       });
       result.push({ labels, labelText, rows });

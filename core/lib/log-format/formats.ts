@@ -344,6 +344,14 @@ const FACILITY = "(?:kern|user|mail|daemon|auth|authpriv|syslog|lpr|news|uucp|cr
 const byPriorityName = (name: string) => LEVEL_BY_SYSLOG_SEVERITY[SYSLOG_NAMES.indexOf(name)];
 /** Indexed by pino's numeric level divided by ten: 30 is "info". */
 const PINO_LEVELS = [undefined, "trace", "debug", "info", "warn", "error", "fatal"];
+const PHP_LEVELS: Readonly<Record<string, string>> = {
+  "Fatal error": "fatal",
+  "Parse error": "fatal",
+  "Recoverable fatal error": "error",
+  Warning: "warn",
+  Deprecated: "warn",
+  Notice: "info",
+};
 const byLetter = (code: string) => LEVEL_BY_LETTER[code];
 /** A syslog priority is the facility times 8, plus the severity. */
 const byPriority = (code: string) => LEVEL_BY_SYSLOG_SEVERITY[Number(code) % 8];
@@ -482,6 +490,40 @@ export const LEVEL_FORMATS: readonly LevelFormat[] = [
     // The priority decides the level only for warnings (severity 4) and worse.
     level: (code) => (Number(code) % 8 <= 4 ? byPriority(code) : undefined),
     sample: ["<11>May 14 09:30:07 web1 x", "error"],
+  },
+  {
+    name: "PostgreSQL",
+    // The prefix is configurable, and usually starts with the time and its zone. DETAIL and the
+    // like explain the message before them, which alone carries the severity.
+    pattern:
+      /^(?:\d{4}-\d\d-\d\d [\d:.]{8,12} (?!INFO|WARN|ERR|DEBUG|TRACE|FATAL|CRIT)[A-Z+-][A-Z\d]{1,4}[ :].{0,160}?)?\b(DEBUG|LOG|INFO|NOTICE|WARNING|ERROR|FATAL|PANIC|DETAIL|HINT|QUERY|CONTEXT|LOCATION|STATEMENT): {2}\S/,
+    level: (code) => (code === "PANIC" ? "fatal" : (LEVEL_NAMES.get(code.toLowerCase()) ?? "info")),
+    sample: ["2024-05-14 09:30:07.123 UTC [27] a@b LOG:  statement: SELECT error", "info"],
+  },
+  {
+    name: "Redis, Valkey",
+    pattern: /^\d{1,10}:[MSCX] \d\d [A-Z][a-z]{2} [\d :.]{12,17} ([.*#-]) /,
+    level: (code) => ({ "#": "warn", "*": "info" })[code] ?? "debug",
+    sample: ["1:M 14 May 2024 09:30:07.123 # no info", "warn"],
+  },
+  {
+    name: "PHP, also as relayed by PHP-FPM",
+    pattern:
+      /^(?:\[[^\]]{10,60}\] )?(?:WARNING: \[pool [^\]]{1,64}\] child \d+ said into std\w+: ")?(?:NOTICE: )?(?:PHP message: )?PHP (Fatal error|Parse error|Recoverable fatal error|Warning|Deprecated|Notice): /,
+    level: (code) => PHP_LEVELS[code],
+    sample: ["NOTICE: PHP message: PHP Fatal error:  no info", "fatal"],
+  },
+  {
+    name: "a letter in brackets after the time, as in Gitea",
+    pattern: /^\d{4}\/\d\d\/\d\d [\d:.]{8,15} (?:\S{1,200} )?\[([TDIWEF])\] /,
+    level: (code) => byLetter(code) ?? "trace",
+    sample: ["2024/05/14 09:30:07 ...web/view.go:12:Home() [E] no info", "error"],
+  },
+  {
+    name: "Go's HTTP server, which recovers from a handler's panic",
+    pattern: /^[\d/]{10} [\d:.]{8,15} http2?: (panic) serving /,
+    level: () => "error",
+    sample: ["2024/05/14 09:30:07 http: panic serving 10.0.0.1:4711: no info", "error"],
   },
   {
     name: "Go panic",

@@ -70,15 +70,28 @@ const BEFORE_JSON = new RegExp(`^${JSON_HEADER}(?=\\{)`);
 
 /** The first line of an exception's report in Python, Java, JavaScript, .NET, Ruby or Rust. */
 const EXCEPTION =
-  /^(?:Traceback \(most recent|Exception in thread |Unhandled [Ee]xception|thread '[^']{0,200}'[ (\d)]{0,20} panicked|(?:Uncaught )?[\w.$:]{0,200}(?:Error|Exception)(?::| \[\w+\]:|\r?\n|$))/;
+  /^(?:(?: {0,2}\+ Exception Group )?Traceback \(most recent|Exception in thread |Unhandled [Ee]xception|thread '[^']{0,200}'[ (\d)]{0,20} panicked|(?:Uncaught )?[\w.$:]{0,200}(?:Error|Exception)(?::| \[\w+\]:|\r?\n|$)|\S{1,300}:\d+:in [`'][^']{1,200}': )/;
+/** Node begins the report of a crash with the location, that line of code, and carets. */
+const NODE_CRASH = /^\S+:\d+\r?\n.*\r?\n\s*\^/;
+/** A frame of the JVM or of Node, which shows an exception whatever its name is. */
+const FRAME = /^\s{1,40}at [^\d\s].{0,400}\.\w+:\d/;
+/** A line that begins with its level, as loggers without timestamps and compilers print it. */
+export const LEVEL_FIRST =
+  /^(?:\[?(?:TRACE|DEBUG|INFO|NOTICE|WARN(?:ING)?|ERROR|SEVERE|CRITICAL|FATAL)(?:[:\] \t]|$)|(?:info|warn|warning|error|fatal|fail|crit|dbug): |npm (?:ERR!|error|WARN|warn) )/;
+/** JSON or logfmt, whose level field may follow a line break. */
+const STRUCTURED = /^(?:\s*\{|[\w.]+=\S)/;
+const ESCAPED_COLOUR = /\\u001[bB]\[[\d;]*m/g;
+/** Only this many lines of a message are searched for its level. */
+const MAX_SEARCHED_LINES = 50;
+const ERROR_LEVELS: ReadonlySet<string> = new Set(["error", "critical", "fatal"]);
 /** A 5xx status in an access log, in Gin's log, or in a field such as `status` or `statusCode`. */
 const SERVER_ERROR =
-  /(?:HTTP\/\d(?:\.\d)?\\?" |\d\] "[^"]*" |:\d\d \| |(?:[Ss]tatus(?:_?[Cc]ode)?|response_?[Cc]ode)(?:": ?|=)"?)5\d\d\b/;
+  /(?:HTTP\/\d(?:\.\d)?\\?" |\d\] "[^"]*" |:\d\d \| |(?:[Ss]tatus(?:_?[Cc]ode)?|response_?[Cc]ode)(?:": ?|=)"?)(5\d\d)\b/;
 /** Rules out most lines faster than `SERVER_ERROR` does. */
 const STATUS_5XX = /[ ":=]5\d\d\b/;
 
 /** How test runners, build tools and the shell begin the report of a failure. */
-const FAILURE_REPORT =
+export const FAILURE_REPORT =
   /^(?:\s{0,40}(?:--- FAIL: |FAIL(?:ED|URE)?(?:[\s:]|$)|not ok \d(?!.*# (?:TODO|SKIP)))|BUILD FAILED|Segmentation fault)/;
 /** AWS Lambda reports a timeout without a level. */
 const LAMBDA_TIMEOUT =
@@ -89,7 +102,39 @@ const TEST_TITLE =
 
 /** Returns the message's level, or "" if it has none. */
 export function messageLevel(message: string): string {
-  return statedLevel(message) || (reportsFailure(message) ? "error" : "");
+  const leading = leadingLevel(message);
+  if (leading !== undefined) return leading;
+  const isSingleLine = !message.includes("\n") || STRUCTURED.test(message);
+  return isSingleLine ? singleLineLevel(message) : multilineLevel(message);
+}
+
+function singleLineLevel(message: string): string {
+  const guess = guessLevelFromWords(message);
+  // A level word in an exception's message is not its level.
+  const isException = guess !== "" && !isErrorLevel(guess) && EXCEPTION.test(message);
+  return (
+    parsedLevel(message, isException ? "error" : guess) || (reportsFailure(message) ? "error" : "")
+  );
+}
+
+/** A message of several lines has the level of its first, because frames and data have any words. */
+function multilineLevel(message: string): string {
+  if (NODE_CRASH.test(message)) return "error";
+  const [first, ...rest] = message.split(/\r?\n/, MAX_SEARCHED_LINES);
+  let level = knownFormatLevel(message) ?? messageLevel(first!);
+  for (const line of rest) level ||= continuationLevel(line);
+  return level;
+}
+
+/** Returns the level that a later line gives to a message whose first line has none, or "". */
+export function continuationLevel(line: string): string {
+  if (FRAME.test(line)) return "error";
+  const level = messageLevel(line);
+  return isErrorLevel(level) || LEVEL_FIRST.test(line) ? level : "";
+}
+
+export function isErrorLevel(level: string): boolean {
+  return ERROR_LEVELS.has(level);
 }
 
 /** For a message in which no word names a level above info. False means that it is no error. */
@@ -102,9 +147,14 @@ export function mayBeErrorWithoutWord(message: string): boolean {
   );
 }
 
+/** Returns the message's HTTP status if it is one of 5xx. */
+export function findServerError(message: string): string | undefined {
+  return STATUS_5XX.test(message) ? SERVER_ERROR.exec(message)?.[1] : undefined;
+}
+
 function reportsFailure(message: string): boolean {
   return (
-    (STATUS_5XX.test(message) && SERVER_ERROR.test(message)) ||
+    findServerError(message) !== undefined ||
     EXCEPTION.test(message) ||
     FAILURE_REPORT.test(message) ||
     LAMBDA_TIMEOUT.test(message)
@@ -134,7 +184,8 @@ function parsedLevel(message: string, fallback: string): string {
   const mayHaveFields = message.includes("=") || message.includes("{");
   if (!mayHaveFields) return knownFormatLevel(message) ?? fallback;
   // Strip the trailing comma of a JSON array that is printed one element per line.
-  const line = message.endsWith("},") ? message.slice(0, -1) : message;
+  const element = message.endsWith("},") ? message.slice(0, -1) : message;
+  const line = element.includes("\\u001") ? element.replace(ESCAPED_COLOUR, "") : element;
   const text = line.endsWith("}") ? line.replace(BEFORE_JSON, "") : line;
   return fieldLevel(text.trim(), FIELDS, knownFormatLevel(text) ?? fallback, LEVELS_BY_FIELD_VALUE);
 }
@@ -180,7 +231,8 @@ function guessLevelFromWords(message: string): string {
     const isInUrl = before.endsWith("=") && /[?&][\w.[\]-]+=$/.test(before);
     // A summary such as `0 error` or `0 warning` reports no problem.
     const isZeroCount = !isCapitals && /^[ew]/.test(level) && /(?:^|\s)0 $/.test(before);
-    if (isInUrl || isZeroCount) continue;
+    const isStackTrace = level === "trace" && /stack $/i.test(before);
+    if (isInUrl || isZeroCount || isStackTrace) continue;
     const isTag = before.endsWith("[") && /^ *\]/.test(after);
     if (isTag || (isCapitals && after[0] !== "=")) return level;
     // In `[Debug Thread]` and `trace=1`, the word is a name and probably not the level.
@@ -221,6 +273,8 @@ function isDelimited(textBefore: string, word: string, textAfter: string): boole
   if (!RIGHT_DELIMITERS.includes(after)) return false;
   const isAlone = LEFT_DELIMITERS.includes(before);
   if (isAlone && LEVEL_WORDS.has(word.toLowerCase())) return true;
+  // Accept `[Server thread/WARN]`.
+  if (before === "/") return after === "]" && word === word.toUpperCase();
   // Accept `[crit]`, `[proxy:error]`, `SEVERE`, `:ERROR:` and `production.ERROR:`.
   if (after === "]" && "[:".includes(before)) return true;
   return (isAlone || (after === ":" && ":.".includes(before))) && word === word.toUpperCase();

@@ -37,14 +37,9 @@ export class StackTraceGrouper<T> {
     this.#emit = emit;
   }
 
-  /** The first item that has not been emitted. */
-  get oldest(): T | undefined {
-    return this.#trace?.items[0] ?? this.#undecided[0]?.item;
-  }
-
   /** `followsPause` says that the line was not written together with the one before it. */
   add(item: T, line: string, followsPause = false): void {
-    this.#add({ item, text: normalize(line), followsPause });
+    this.#add({ item, text: normalizeLine(line), followsPause });
   }
 
   /** Emits everything. The next line starts afresh. */
@@ -124,10 +119,11 @@ export function findStackTraces(lines: readonly string[]): { start: number; end:
 
 /** Whether a line is a frame, judged without its neighbours. */
 export function isStackFrame(line: string): boolean {
-  return isFrame(normalize(line));
+  return isFrame(normalizeLine(line));
 }
 
-function normalize(line: string): string {
+/** Returns the part of a line that decides its place in a record, without colour codes. */
+export function normalizeLine(line: string): string {
   const ends =
     line.length > 2 * MATCHED_CHARS
       ? line.slice(0, MATCHED_CHARS) + line.slice(-MATCHED_CHARS)

@@ -38,7 +38,7 @@ const CARETS = /^\s*\^[\^~]*$/;
 const SOURCE_LOCATION = /^\S+:\d+$/;
 
 const AT_FRAME =
-  /^\s+at (?!\d)(?:[^\s(.]*\.[^\s(]+\(|.*(?::\d+:\d+|\.\w+:\d+|<anonymous>|\(native|\(index \d+)\)?(?:,| \{)?$)/;
+  /^\s+at (?!\d)(?:[^\s(.]*\.[^\s(]+\(|lambda_method\d*\(|.*(?::\d+:\d+|\.\w+:\d+|<anonymous>|\(native|\(index \d+)\)?(?:,| \{)?$)/;
 const OMITTED_FRAMES =
   /^\s*(?:\.\.\. ?\d+ (?:more|common frames|lines matching|levels|frames elided)|--- End of .* ---$|\[CIRCULAR REFERENCE)/;
 const CAUSE = /^\s*(?:Caused by: |Suppressed: |Wrapped by: |---> |Emitted 'error' event )/;
@@ -73,6 +73,18 @@ const AT_FRAMES: TraceSyntax = {
       return /^Node\.js v[\d.]+$/.test(line) ? "part" : "end";
     };
   },
+};
+
+/** Node prints no frames for a thrown value that is not an error, so only its last line proves a crash. */
+const NODE_EXIT: TraceSyntax = {
+  evidence: /^Node\.js v[\d.]+$/,
+  findStart(before) {
+    const start = before.findLastIndex(
+      (line, index) => SOURCE_LOCATION.test(line) && CARETS.test(before[index + 2] ?? ""),
+    );
+    return start < 0 ? before.length : start;
+  },
+  createReader: () => () => "end",
 };
 
 const TRACEBACK = /Traceback \(most recent call last\):$/;
@@ -175,7 +187,7 @@ const RUST: TraceSyntax = {
   },
 };
 
-const SYNTAXES = [AT_FRAMES, PYTHON, GO, RUBY, RUST];
+const SYNTAXES = [AT_FRAMES, NODE_EXIT, PYTHON, GO, RUBY, RUST];
 
 /** Returns the syntax of the trace that this line proves, if any. */
 export function findSyntax(line: string): TraceSyntax | undefined {

@@ -113,7 +113,7 @@ function findWrapper(
  * Extracts the message from a line of Docker's json-file driver. Its time is an ordinary JSON
  * field.
  */
-function dockerMessage(line: string): string | undefined {
+export function dockerMessage(line: string): string | undefined {
   if (!line.startsWith(DOCKER_START)) return undefined;
   try {
     const { log, stream } = JSON.parse(line) as Record<string, unknown>;

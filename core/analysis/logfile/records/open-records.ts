@@ -1,10 +1,12 @@
 /** Examines the start of a text stream, and splits it into records if it is a JSON document. */
 import { growArray } from "../../../lib/bytes/copy.ts";
 import { fromUtf8 } from "../../../lib/bytes/text.ts";
+import { isContainerLine } from "../../../lib/log-format/container-lines.ts";
 import type { ByteStream } from "../../../ports/log-file.ts";
 import { PrefixedStream } from "../encoding.ts";
 import { detectJsonLayout } from "./json-document.ts";
 import { JsonSplitter } from "./json-splitter.ts";
+import { PartialLineJoiner } from "./partial-lines.ts";
 
 export interface RecordStream {
   /** The text, with a record on each line. */
@@ -43,6 +45,7 @@ export async function openRecords(
     const layout = detectJsonLayout(text, count === 0 || size >= MAX_HEAD_BYTES, options);
     if (layout.kind === "incomplete") continue;
     const lines = new PrefixedStream(head.subarray(0, size), stream);
+    if (isContainerLine(text)) return { lines: new PartialLineJoiner(lines) };
     if (layout.kind === "unknown")
       return { lines, unknownFormat: "a JSON document without a list of log records" };
     if (layout.kind === "lines")
