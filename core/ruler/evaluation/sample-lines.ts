@@ -3,6 +3,7 @@
  * labels.
  */
 
+import { nameJoinedTrace } from "../../analysis/patterns/trace-name.ts";
 import type { LogRange, MetricExpr } from "../../logql/syntax/ast.ts";
 import type { LabelFilter, Stage } from "../../logql/syntax/ast-stages.ts";
 import { printExpr } from "../../logql/syntax/print.ts";
@@ -167,11 +168,21 @@ export async function fetchSampleLines(
     if (entries.length === 0) continue;
     entries.sort((a, b) => Number(b.time - a.time));
     return truncate(
-      entries.map(({ line }) => sanitize(truncate(line.trimEnd(), MAX_LINE_CHARS))).join("\n"),
+      entries.map(({ line }) => sanitize(shorten(line.trimEnd()))).join("\n"),
       MAX_TOTAL_CHARS,
     );
   }
   return "";
+}
+
+/** Of a stack trace, only the message, the exception and the innermost own frame are kept. */
+function shorten(entry: string): string {
+  const trace = nameJoinedTrace(entry);
+  if (trace === undefined) return truncate(entry, MAX_LINE_CHARS);
+  const lines = new Set([entry.split("\n", 1)[0]!.trimEnd(), trace.exception.trimEnd()]);
+  if (trace.frame !== "") lines.add(`  at ${trace.frame}`);
+  const maxChars = Math.floor(MAX_LINE_CHARS / lines.size);
+  return Array.from(lines, (line) => truncate(line, maxChars)).join("\n");
 }
 
 const COLOR_CODES_AND_CR = /\x1b\[[\d;]*m|\r(?=\n)/g;
