@@ -10,6 +10,7 @@ import {
   type RecordFormat,
   readRecord,
 } from "../../core/analysis/logfile/records/record.ts";
+import { RecordMarker } from "../../core/analysis/summary/record-marker.ts";
 import type { SummaryLine } from "../../core/analysis/summary/summarizer.ts";
 import { toLanes } from "../../core/lib/bytes/timestamp-lanes.ts";
 import { labelValue, printLabels } from "../../core/lib/labels/labels.ts";
@@ -50,6 +51,7 @@ export async function* readFileLines(
     const reader = await file.openInTimeOrder({
       createProgress: progress && (() => progress.startPhase("sort")),
     });
+    const records = new RecordMarker();
     let number = 0;
     try {
       for (let text = await reader.next(); text !== undefined; text = await reader.next()) {
@@ -75,8 +77,13 @@ export async function* readFileLines(
             : lines;
         if (file.formatWarning !== undefined)
           yield selected.map((line) => ({ ...line, isUnknownFormat: true }));
-        else yield reader.records === undefined ? selected : withRecords(selected, reader.records);
+        else if (reader.records !== undefined) yield withRecords(selected, reader.records);
+        else if (reader.timestamper.labels.hasPieces && !reader.isMultiline)
+          yield records.add(selected);
+        else yield [...records.finish(), ...selected];
       }
+      const rest = records.finish();
+      if (rest.length > 0) yield rest;
       file.done(reader);
     } finally {
       reader.close();

@@ -8,11 +8,14 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { readableText } from "../../../core/analysis/logfile/line-layout.ts";
-import { isErrorLevel } from "../../../core/analysis/summary/classify.ts";
 import { Summarizer, type Summary } from "../../../core/analysis/summary/summarizer.ts";
 import { UTC } from "../../../core/lib/go/zone.ts";
 import { LEVEL_FORMATS } from "../../../core/lib/log-format/formats.ts";
-import { LEVELS_BY_FIELD_VALUE, messageLevel } from "../../../core/lib/log-format/message-level.ts";
+import {
+  isErrorLevel,
+  LEVELS_BY_FIELD_VALUE,
+  messageLevel,
+} from "../../../core/lib/log-format/message-level.ts";
 import { unwrap } from "../../../core/lib/log-format/unwrap.ts";
 import { nsToMs } from "../../../core/model/time.ts";
 import { nanosecondHalvesToMs } from "../../query/read-lines.ts";

@@ -399,9 +399,12 @@ function formatPatternRow(pattern: PatternCount, formatMs: (ms: number) => strin
   return `${String(count).padStart(6)}×  ${timeRange}${getPatternOrOnlyLine(pattern)}`;
 }
 
-function getPatternOrOnlyLine({ count, baselineCount, pattern, example }: PatternCount): string {
+function getPatternOrOnlyLine(row: PatternCount): string {
+  const { count, baselineCount, pattern, example, detail } = row;
   // A pattern that is gone has a count of 0, so its baseline count is used.
-  return (count || baselineCount) === 1 ? example : pattern;
+  const text = (count || baselineCount) === 1 ? example : pattern;
+  // The detail comes first, because a long row is cut at its end.
+  return detail ? `${detail}: ${text}` : text;
 }
 
 function formatJob({ source, job, result, basis, errors, explanation }: JobReport): string {

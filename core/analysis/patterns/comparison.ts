@@ -15,12 +15,16 @@ export interface PatternLine {
   /** Lines of different levels never share a pattern. Callers keep the number of levels small. */
   readonly level: string;
   readonly timeMs?: number | undefined;
+  /** Lines of one pattern are counted apart by `key`. The `text` of the first describes them all. */
+  readonly detail?: { readonly key: string; readonly text: string } | undefined;
 }
 
 export interface PatternCount {
   /** The pattern, in the syntax of LogQL's `|>` filter. */
   readonly pattern: string;
   readonly level: string;
+  /** What tells these lines from the others of the pattern, such as an exception or a status. */
+  readonly detail?: string;
   readonly count: number;
   readonly baselineCount: number;
   /** The first current line, or the first of the baseline if there is none. */
@@ -34,10 +38,12 @@ export interface PatternChange extends PatternCount {
   readonly change: "new" | "more" | "gone";
 }
 
-type Tally = { -readonly [Key in Exclude<keyof PatternCount, "pattern">]: PatternCount[Key] };
+type Tally = { -readonly [Key in keyof Omit<PatternCount, "pattern">]: PatternCount[Key] };
 
 /** Only the start of a longer line is clustered. */
 const MAX_LINE_BYTES = 1024;
+/** Further details are counted with their pattern's lines that have none. */
+const MAX_DETAILS = 2000;
 /**
  * A pattern counts as more frequent if it exceeds its expected count both by this factor and by the
  * number of standard deviations below.
@@ -53,7 +59,8 @@ export class PatternComparison {
   readonly ungrouped: Record<Side, number> = { current: 0, baseline: 0 };
   readonly #maxPatterns: (level: string) => number;
   readonly #levels = new Map<string, { drain: Drain; created: Record<Side, number> }>();
-  readonly #tallies = new Map<Cluster, Tally>();
+  readonly #tallies = new Map<Cluster, Map<string, Tally>>();
+  #detailCount = 0;
   readonly #truncated = new Set<Cluster>();
   readonly #tokens = new Tokens();
   readonly #encoder = new TextEncoder();
@@ -70,7 +77,7 @@ export class PatternComparison {
   }
 
   /** Counts a line, and returns the number of baseline lines seen so far with the same pattern. */
-  add(side: Side, { line, level, timeMs }: PatternLine): number {
+  add(side: Side, { line, level, timeMs, detail }: PatternLine): number {
     const { read, written } = this.#encoder.encodeInto(line, this.#text);
     const text = this.#text.subarray(0, written);
     const cluster = this.#assignCluster(side, level, text);
@@ -79,12 +86,20 @@ export class PatternComparison {
       return 0;
     }
     if (read < line.length) this.#truncated.add(cluster);
-    let tally = this.#tallies.get(cluster);
+    let tallies = this.#tallies.get(cluster);
+    if (tallies === undefined) this.#tallies.set(cluster, (tallies = new Map()));
+    const hasDetail = detail && (this.#detailCount < MAX_DETAILS || tallies.has(detail.key));
+    const key = hasDetail ? detail.key : "";
+    let tally = tallies.get(key);
     if (tally === undefined) {
       // Decode a fresh string, because a substring would keep the caller's whole buffer alive.
       const example = fromUtf8(text);
       tally = { level, example, count: 0, baselineCount: 0, firstMs: undefined, lastMs: undefined };
-      this.#tallies.set(cluster, tally);
+      if (hasDetail) {
+        tally.detail = structuredClone(detail.text);
+        this.#detailCount++;
+      }
+      tallies.set(structuredClone(key), tally);
     }
     if (side === "baseline") return ++tally.baselineCount;
     if (tally.count++ === 0) tally.example = fromUtf8(text);
@@ -97,14 +112,14 @@ export class PatternComparison {
 
   /** The patterns of both sides: the most frequent first, then in order of appearance. */
   patterns(): PatternCount[] {
-    return Array.from(this.#tallies, ([cluster, tally]) => {
-      const needsTrailingWildcard =
-        this.#truncated.has(cluster) && !cluster.pattern.endsWith("<_>");
-      return {
-        ...tally,
-        pattern: needsTrailingWildcard ? `${cluster.pattern}<_>` : cluster.pattern,
-      };
-    }).sort((a, b) => b.count - a.count || b.baselineCount - a.baselineCount);
+    return [...this.#tallies]
+      .flatMap(([cluster, tallies]) => {
+        const needsTrailingWildcard =
+          this.#truncated.has(cluster) && !cluster.pattern.endsWith("<_>");
+        const pattern = needsTrailingWildcard ? `${cluster.pattern}<_>` : cluster.pattern;
+        return Array.from(tallies.values(), (tally) => ({ ...tally, pattern }));
+      })
+      .sort((a, b) => b.count - a.count || b.baselineCount - a.baselineCount);
   }
 
   /**

@@ -341,10 +341,6 @@ export function isRunnerFailure(text: string): boolean {
   return RUNNER_FAILURE.test(text);
 }
 
-export function isErrorLevel(level: string): boolean {
-  return LEVEL_ROLES[level] === "error";
-}
-
 export function isRelayedFailure(text: string): boolean {
   const head = text.slice(0, MAX_RULE_INPUT_LENGTH);
   return RELAYED_FAILURE.test(head) || isGenericFailure(head) || isTally(head);

@@ -9,6 +9,8 @@
 
 import { labelsKey, labelValue } from "../../lib/labels/labels.ts";
 import {
+  findServerError,
+  isErrorLevel,
   leadingLevel,
   mayBeErrorWithoutWord,
   messageLevel,
@@ -23,15 +25,10 @@ import {
   type PatternChange,
   PatternComparison,
   type PatternCount,
+  type PatternLine,
 } from "../patterns/comparison.ts";
-import {
-  type Classified,
-  classify,
-  classifyRecord,
-  isErrorLevel,
-  isRoutineJson,
-  type Role,
-} from "./classify.ts";
+import { nameJoinedTrace } from "../patterns/trace-name.ts";
+import { type Classified, classify, classifyRecord, isRoutineJson, type Role } from "./classify.ts";
 import { copyText } from "./excerpt.ts";
 import { MAX_FAILED_TESTS } from "./failed-tests.ts";
 import { type Finding, Job, type JobReport, type Verdict } from "./job.ts";
@@ -51,6 +48,10 @@ export interface SummaryLine {
   readonly timeMs: number | undefined;
   /** The log level stored with the line, if any. */
   readonly level?: string | undefined;
+  /** Set if the line continues a record, which is counted by its first line. */
+  readonly isPiece?: boolean;
+  /** The text of the whole record, if further lines continue this one. */
+  readonly record?: string;
 }
 
 export interface Summary {
@@ -108,6 +109,7 @@ interface StepSpan {
 
 const MAX_SOURCES = 500;
 const DETACH_INTERVAL_BATCHES = 16;
+const MAX_EXCEPTION_LENGTH = 200;
 const MAX_STEPS = 5000;
 const MAX_BASELINE_DIAGNOSTICS = 10_000;
 /** The name shared by all sources and jobs beyond `MAX_SOURCES`. */
@@ -156,7 +158,7 @@ export class Summarizer {
       const message = entry.message ?? unwrap(entry.line).message;
       const { role, text, level } = classifyLine(entry, message, tracker.read(entry.line, message));
       if (text === "") continue;
-      this.#patterns.add("baseline", { line: patternText(text), level });
+      this.#patterns.add("baseline", toPatternLine(entry, text, level));
       if (isDiagnostic(role) && this.#baselineDiagnostics.size < MAX_BASELINE_DIAGNOSTICS)
         this.#baselineDiagnostics.add(diagnosticKey(text));
     }
@@ -319,7 +321,7 @@ export class Summarizer {
     // Routine lines need patterns only for the comparison with a baseline.
     const isCounted = (level !== "other" && !isEcho) || this.#hasBaseline;
     let isInBaseline =
-      isCounted && this.#patterns.add("current", { line: patternText(text), level, timeMs }) > 0;
+      isCounted && this.#patterns.add("current", toPatternLine(entry, text, level)) > 0;
     // A full set of diagnostics may be incomplete, in which case the match by pattern stands.
     if (
       this.#hasBaseline &&
@@ -502,7 +504,8 @@ function classifyLine(entry: SummaryLine, message: string, visible: string) {
     isRecord || isHarmless ? stored : stored || (leading ?? messageLevel(message)),
   );
   let level = role === "warning" ? "warn" : "other";
-  if (isError) level = "error";
+  if (entry.isPiece) level = "other";
+  else if (isError) level = "error";
   else if (SUSPECT_ROLES.has(role)) level = "suspect";
   // An error without a message is shown as its whole record.
   return { role, text: isError && isRecord && text === "" ? line : text, level, isEcho };
@@ -525,6 +528,24 @@ function isDiagnostic(role: Role): boolean {
  */
 function diagnosticKey(text: string): string {
   return copyText(patternText(text).replace(/\b(?:\d\w*|[\da-f]{7,}\b)/g, "0"));
+}
+
+/** A pattern masks what follows the first line and all numbers, so the cause is kept beside it. */
+function toPatternLine(entry: SummaryLine, text: string, level: string): PatternLine {
+  const line = patternText(text);
+  const detail = level === "other" ? undefined : findDetail(entry.record ?? entry.line, line);
+  return { line, level, timeMs: entry.timeMs, detail };
+}
+
+function findDetail(record: string, firstLine: string): PatternLine["detail"] {
+  const trace = nameJoinedTrace(record);
+  if (trace !== undefined) {
+    const exception = firstLine.includes(trace.exception.trim()) ? "" : trace.exception.trim();
+    const text = [exception.slice(0, MAX_EXCEPTION_LENGTH), trace.frame].filter(Boolean);
+    return { key: trace.key, text: text.join(" at ") };
+  }
+  const status = findServerError(record);
+  return status === undefined ? undefined : { key: status, text: `status ${status}` };
 }
 
 function patternText(text: string): string {
