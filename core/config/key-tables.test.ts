@@ -223,6 +223,8 @@ function defaultMismatches(row: SpecRow, key: Key, fullPath: string): string[] {
     removed ||
     specifiedForLoki3 === "=" ||
     specifiedForLoki3 === "—" ||
+    // Loki 3 enables this, but it stores a resent push twice.
+    fullPath === "limits_config.shard_streams.enabled" ||
     (isAddedInLoki3 && !DIFFERENT_DEFAULTS.has(fullPath));
   const loki3Default =
     hasNoSeparateLoki3Default || specifiedForLoki3 === formatDefault(key)

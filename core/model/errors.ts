@@ -3,6 +3,7 @@
  * client errors (BadRequest, LimitExceeded), failed dependencies (Unavailable), damaged data
  * (Corrupt), and internal errors (Bug).
  */
+import { LIMIT_TABLE } from "./limit-table.ts";
 
 /** An invalid request. The message is shown to the user, and matches Loki's where Loki has one. */
 export class BadRequest extends Error {
@@ -45,10 +46,16 @@ export class LimitExceeded extends BadRequest {
     message: string,
     options: { status?: number; atFrontend?: boolean; entries?: number; retryAfter?: number } = {},
   ) {
-    super(message, options);
+    const isSetting = Object.values(LIMIT_TABLE).some(({ key }) => key === limit);
+    super(isSetting ? withSettingName(message, `limits_config.${limit}`) : message, options);
     this.limit = limit;
     this.atFrontend = options.atFrontend ?? false;
   }
+}
+
+/** Names the setting unless the message does. It comes last, because clients match on Loki's text. */
+export function withSettingName(message: string, path: string): string {
+  return message.includes(path.slice(path.indexOf(".") + 1)) ? message : `${message}; see ${path}`;
 }
 
 /** A dependency such as a store, disk or peer did not respond. The operation can be retried. */

@@ -52,7 +52,8 @@ export const LIMIT_TABLE = {
   }),
   ingestionBurstBytes: limit("ingestion_burst_size_mb", "mebibytes", 6 * MB, {
     flag: "distributor.ingestion-burst-size-mb",
-    description: "Burst allowed above `ingestion_rate_mb`, in MiB; must exceed the largest push",
+    description:
+      "Burst allowed above `ingestion_rate_mb`, in MiB. A larger push is accepted when none of the burst is used",
   }),
   ingestionRateStrategy: limit("ingestion_rate_strategy", "string", "global", {
     flag: "distributor.ingestion-rate-limit-strategy",
@@ -166,7 +167,8 @@ export const LIMIT_TABLE = {
   }),
   unorderedWrites: limit("unordered_writes", "bool", true, {
     flag: "ingester.unordered-writes",
-    description: "Accepts out-of-order lines, within half of `ingester.max_chunk_age`",
+    description:
+      "Accepts out-of-order lines, within half of `ingester.max_chunk_age`. Without it, equal lines of one timestamp are stored once",
   }),
   perStreamRateLimit: limit("per_stream_rate_limit", "size", 3 * MB, {
     flag: "ingester.per-stream-rate-limit",
@@ -342,8 +344,8 @@ export const LIMIT_TABLE = {
 export const SHARD_STREAMS_TABLE = {
   enabled: limit("shard_streams.enabled", "bool", false, {
     flag: "shard-streams.enabled",
-    description: "Splits a busy stream into several with a `__stream_shard__` label",
-    loki3Default: true,
+    description:
+      "Splits a busy stream into several with a `__stream_shard__` label. A resent push may reach another shard, and is then stored twice",
   }),
   loggingEnabled: limit("shard_streams.logging_enabled", "bool", false, {
     flag: "shard-streams.logging-enabled",

@@ -32,7 +32,7 @@ const HOUR = 3_600_000_000_000n;
 const LINES = ["", "level=warn a", '{"level":"error"}', "INFO é", "x".repeat(90)];
 const NAMES = ["trace_id", "trace_id", "zone", "zone", "level"];
 
-function generateStream(random: Random): PushStream {
+function generateStream(random: Random, app: number): PushStream {
   const level = random.chance(0.2) && { level: random.pick(["debug", "loud"]) };
   const rows = Array.from({ length: random.pick([0, 1, 1, 2, 9]) }, (): RowTuple => {
     // The ingester rejects the second age, and the distributor the third.
@@ -43,7 +43,7 @@ function generateStream(random: Random): PushStream {
     ]);
     return [NOW - age + BigInt(random.int(0, 4)), random.pick(LINES), Object.fromEntries(pairs)];
   });
-  return pushStream({ app: `${random.int(0, 8)}`, ...level }, rows);
+  return pushStream({ app: `${app}`, ...level }, rows);
 }
 
 function encodeBody(streams: readonly PushStream[], isJson: boolean) {
@@ -119,7 +119,8 @@ test("streams in one batch are forwarded, stored and replayed like separate push
       maxLineSizeTruncate: random.chance(0.5),
       incrementDuplicateTimestamp: random.chance(0.3),
     };
-    const streams = Array.from({ length: 60 }, () => generateStream(random));
+    // A stream is listed once in each push, since equal lines of one push are kept.
+    const streams = Array.from({ length: 60 }, (_, index) => generateStream(random, index % 30));
     const isJson = random.chance(0.3);
     const together = await ingest([streams.slice(0, 30), streams.slice(30)], limits, isJson);
     const separate = streams.map((stream) => [stream]);

@@ -14,7 +14,7 @@ import {
   StepCounter,
   type Steps,
 } from "../../lib/concurrency/steps.ts";
-import { BadRequest, LimitExceeded } from "../../model/errors.ts";
+import { BadRequest, LimitExceeded, withSettingName } from "../../model/errors.ts";
 import type { Limits, LimitsProvider } from "../../model/limits.ts";
 import { BatchStream, type PushStream } from "../../model/push.ts";
 import { rangeOf } from "../../model/row-range.ts";
@@ -33,6 +33,7 @@ import type { RawStream } from "../codec/raw-stream.ts";
 import { withServiceName } from "../codec/service-name.ts";
 import { withLevels } from "./detect-level.ts";
 import { addDiscoveredFields } from "./discover-fields.ts";
+import { keepEqualLines } from "./equal-lines.ts";
 import { RateLimiter } from "./rate-limit.ts";
 import { countDiscarded, countLinesAndBytes, countReceived } from "./received-metrics.ts";
 import { ingestionBlocked } from "./rejections.ts";
@@ -202,7 +203,11 @@ export class Distributor {
     if (validated.streams.length > 0) this.#applyRateLimit(tenant, limits, validated);
 
     const enriched = await runSteps(addDiscoveredMetadata(validated.streams, limits), pacer);
-    const sharded = this.#shard(tenant, enriched, limits);
+    // Under ordered writes, a moved line would get the next push's lines of its time rejected.
+    const distinct = limits.unorderedWrites
+      ? await runSteps(keepEqualLines(enriched), pacer)
+      : enriched;
+    const sharded = this.#shard(tenant, distinct, limits);
     await pacer.step();
 
     return { buffer, result: this.#forward(tenant, sharded, limits, validated) };
@@ -253,7 +258,8 @@ export class Distributor {
     const { reason, text } = ingestionBlocked(tenant, untilMs, status);
     countDiscarded(this.#options.meter, tenant, reason, countLinesAndBytes(streams));
     if (status === 200) return true;
-    throw new LimitExceeded("block_ingestion_until", text, { status });
+    const message = withSettingName(text, "limits_config.block_ingestion_until");
+    throw new LimitExceeded("block_ingestion_until", message, { status });
   }
 
   #applyRateLimit(tenant: Tenant, limits: Limits, push: ValidationResult): void {

@@ -255,19 +255,21 @@ test("slow streams, and tenants without the setting, are never sharded", async (
 });
 
 test("with sharding on, the stream rate limit accepts or rejects a push as a whole", async () => {
-  // The burst allows three of the 1 KB lines.
-  const limit = { perStreamRateLimit: 1, perStreamRateLimitBurst: 3 * KB };
+  // After a first line of 2 KB, the burst allows three of the 1 KB lines.
+  const limit = { perStreamRateLimit: 1, perStreamRateLimitBurst: 5 * KB };
   const unsharded = setup(limit);
+  await unsharded.push(lines(1, 2 * KB));
   await assert.rejects(unsharded.push(lines(5)), /total ignored: 2 out of 5 for stream/);
-  assert.deepEqual(unsharded.entryCounts(), { '{app="x"}': 3 });
+  assert.deepEqual(unsharded.entryCounts(), { '{app="x"}': 4 });
   const sharded = setup({ ...limit, ...SHARDED });
+  await sharded.push(lines(1, 2 * KB));
   await assert.rejects(
     sharded.push(lines(5)),
     /for stream '\{app="x"\}' totaling 5KB, consider[\s\S]*total ignored: 5 out of 5 for stream: \{app="x"\}/,
   );
-  assert.deepEqual(sharded.entryCounts(), { '{app="x"}': 0 });
+  assert.deepEqual(sharded.entryCounts(), { '{app="x"}': 1 });
   await sharded.push(lines(3));
-  assert.deepEqual(sharded.entryCounts(), { '{app="x"}': 3 });
+  assert.deepEqual(sharded.entryCounts(), { '{app="x"}': 4 });
 });
 
 test("the rate store counts the replicas of a stream once", async () => {

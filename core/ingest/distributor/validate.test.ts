@@ -56,21 +56,21 @@ test("validate() rejects with Loki's error texts and keeps the valid entries", (
   check(
     { maxLabelNamesPerSeries: 1 },
     [streamWith({ a: "1", b: "2" }, "x"), streamWith({ c: "3" }, "y")],
-    `entry for stream '{a="1", b="2"}' has 2 label names; limit 1`,
+    `entry for stream '{a="1", b="2"}' has 2 label names; limit 1; see limits_config.max_label_names_per_series`,
     ["y"],
   );
   check({ maxLabelNamesPerSeries: 0 }, [streamWith({ a: "1", b: "2" }, "x")], undefined, ["x"]);
   check(
     { maxLabelNameLength: 3 },
     [streamWith({ abcd: "1" }, "x")],
-    `stream '{abcd="1"}' has label name too long: 'abcd'`,
+    `stream '{abcd="1"}' has label name too long: 'abcd'; see limits_config.max_label_name_length`,
     [],
   );
   // The limit is in bytes, and "éé" takes four.
   check(
     { maxLabelValueLength: 3 },
     [streamWith({ a: "éé" }, "x")],
-    `stream '{a="éé"}' has label value too long: 'éé'`,
+    `stream '{a="éé"}' has label value too long: 'éé'; see limits_config.max_label_value_length`,
     [],
   );
   check({ maxLabelValueLength: 4 }, [streamWith({ a: "éé" }, "x")], undefined, ["x"]);
@@ -100,14 +100,14 @@ test("validate() rejects with Loki's error texts and keeps the valid entries", (
   check(
     {},
     [streamWithLineAt(NOW + HOUR, "new")],
-    `entry for stream '{app="x"}' has timestamp too new: 2023-10-28T04:00:00Z`,
+    `entry for stream '{app="x"}' has timestamp too new: 2023-10-28T04:00:00Z; see limits_config.creation_grace_period`,
     ["good"],
   );
   check({}, [streamWithLineAt(NOW + HOUR / 6n, "edge")], undefined, ["good", "edge"]);
   check(
     { maxLineSize: 4 },
     [streamWith({ app: "x" }, "four", "fives", "é..")],
-    `Max entry size '4' bytes exceeded for stream '{app="x"}' while adding an entry with length '5' bytes`,
+    `Max entry size '4' bytes exceeded for stream '{app="x"}' while adding an entry with length '5' bytes; see limits_config.max_line_size`,
     ["four", "é.."],
   );
   check(
@@ -131,7 +131,7 @@ test("validate() groups identical error messages and counts each group", () => {
     [NOW, "d"],
   ]);
   const text = (size: number) =>
-    `Max entry size '4' bytes exceeded for stream '{app="x"}' while adding an entry with length '${size}' bytes`;
+    `Max entry size '4' bytes exceeded for stream '{app="x"}' while adding an entry with length '${size}' bytes; see limits_config.max_line_size`;
   assert.equal(
     runValidation([stream], { maxLineSize: 4 }).rejection?.message,
     `2 errors like: ${text(5)}; 1 errors like: ${text(6)}`,

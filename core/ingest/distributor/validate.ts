@@ -9,7 +9,8 @@ import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { StepCounter, type Steps } from "../../lib/concurrency/steps.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
-import { BadRequest } from "../../model/errors.ts";
+import { DISCARD_REASONS } from "../../model/discard-reasons.ts";
+import { BadRequest, withSettingName } from "../../model/errors.ts";
 import { type Labels, SERVICE_NAME } from "../../model/labels.ts";
 import type { Limits } from "../../model/limits.ts";
 import type { PushStream } from "../../model/push.ts";
@@ -160,7 +161,8 @@ class Validation {
   #discard({ reason, text, status = 400 }: Rejection, lines: number, bytes: number): void {
     // A block with status 200 drops lines without telling the client.
     if (status !== 200) {
-      this.#errors.add(text);
+      const setting = DISCARD_REASONS[reason]?.setting;
+      this.#errors.add(setting === undefined ? text : withSettingName(text, setting));
       this.rejectedLines += lines;
       this.#statuses.add(status);
     }

@@ -175,13 +175,18 @@ test("with sharding on, the rate limit accepts all batches or none", async () =>
   ] as const) {
     const limits = { shardStreams, perStreamRateLimit: 1, perStreamRateLimitBurst: burst };
     const { ingester, push } = await startIngester(new SimDisk({ seed: 1 }), limits);
+    // A full bucket would admit a push of any size.
+    await push({
+      ...createStream(),
+      rows: blockOf([{ time: START - 1n, line: "first", metadata: [] }]),
+    });
     const status = await push(createStream()).then(
       () => 204,
       ({ status }) => status,
     );
     assert.deepEqual(
       [status, (await readEntries(ingester)).length],
-      [lines > 0 ? 204 : 429, lines],
+      [lines > 0 ? 204 : 429, 1 + lines],
     );
   }
 });

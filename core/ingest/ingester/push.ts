@@ -159,7 +159,9 @@ export class PushAppender {
     const current = (this.#current ??= { pushed });
     const burst = Math.max(perStreamRateLimitBurst, 1);
     const rate = perStreamRateLimit > 0 ? { rate: perStreamRateLimit, burst } : undefined;
-    if (shardStreams.enabled)
+    // Line by line, a push above the burst would be cut short at every retry.
+    const isFirstSlice = slice.first === rangeOf(pushed).first;
+    if (shardStreams.enabled || (isFirstSlice && countLineBytes(pushed) > burst))
       current.pushRate ??= rateLimitWholePush(stream, pushed, { rate, nowMs });
     const appended = appendRows(stream, slice, {
       nowMs,

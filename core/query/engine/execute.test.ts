@@ -270,7 +270,8 @@ test("`last` reads from the end and stops, whatever the direction", async () => 
 test("a result with too many series is rejected with Loki's error", async () => {
   const scanner = new MemoryScanner(generateEntries(30, (index) => ({ id: `${index}` })));
   const limits = { maxQuerySeries: 10 };
-  const message = "maximum of series (10) reached for a single query";
+  const message =
+    "maximum of series (10) reached for a single query; see limits_config.max_query_series";
   const query = 'count_over_time({app="x"}[1m])';
   await assert.rejects(runQuery(query, scanner, { limits }), {
     message,

@@ -193,7 +193,7 @@ test("execution errors end with a newline and validation errors do not", async (
   assert.deepEqual(await sendRequest(run, path), {
     status: 400,
     type: TEXT_CONTENT_TYPE,
-    text: "maximum of series (500) reached for a single query\n",
+    text: "maximum of series (500) reached for a single query; see limits_config.max_query_series\n",
   });
   const failsInternally = createFailingApp(() => ({
     kind: "limited",
@@ -433,5 +433,7 @@ test("tail checks its parameters, then upgrades", async () => {
   assert.equal((await sendRequest(app, path, { headers })).status, 200);
   assert.equal((await sendRequest(app, path, { headers })).status, 200);
   await settle();
-  assert.deepEqual(closes, ["max concurrent tail requests limit exceeded, count > limit (2 > 1)"]);
+  assert.deepEqual(closes, [
+    "max concurrent tail requests limit exceeded, count > limit (2 > 1); see limits_config.max_concurrent_tail_requests",
+  ]);
 });

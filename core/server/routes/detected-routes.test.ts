@@ -194,11 +194,11 @@ test("detected_fields enforces the field, line and query limits", async () => {
   assert.equal(one.length, 1);
   assert.deepEqual(await detect({ query, line_limit: "11" }), [
     400,
-    "max entries limit per query exceeded, limit > max_entries_limit (11 > 10)",
+    "max entries limit per query exceeded, limit > max_entries_limit (11 > 10); see limits_config.max_entries_limit_per_query",
   ]);
   assert.deepEqual(await detect({ query: '{pod="p1"}', line_limit: "5" }), [
     400,
-    "stream selector is missing required matchers [app], labels present in the query were [pod]",
+    "stream selector is missing required matchers [app], labels present in the query were [pod]; see limits_config.required_labels",
   ]);
   assert.deepEqual(await detect({ query: `rate(${query}[1m])`, line_limit: "5" }), [
     400,

@@ -44,7 +44,7 @@ const FUTURE_MS = 2e12;
 const LEVELS = { given: { discoverLogLevels: true, logLevelFields: ["level"] } };
 
 const CHANGES: { [Name in Exclude<keyof Limits, OutOfReach>]: [Limits[Name], Conditions?] } = {
-  ingestionRateBytes: [1, { given: { ingestionBurstBytes: 1 } }],
+  ingestionRateBytes: [0, { given: { ingestionBurstBytes: 1 } }],
   ingestionBurstBytes: [1],
   maxLabelNameLength: [1],
   maxLabelValueLength: [1],
@@ -68,7 +68,7 @@ const CHANGES: { [Name in Exclude<keyof Limits, OutOfReach>]: [Limits[Name], Con
   maxStreamsPerUser: [1],
   maxGlobalStreamsPerUser: [1],
   unorderedWrites: [false],
-  perStreamRateLimit: [1, { given: { perStreamRateLimitBurst: 1 } }],
+  perStreamRateLimit: [0, { given: { perStreamRateLimitBurst: 1 } }],
   perStreamRateLimitBurst: [1],
   enforcedLabels: [["team"]],
   policies: [
@@ -117,6 +117,8 @@ async function observe(change: object, conditions: Conditions = {}) {
   const { given, query = LINES, path = "query_range", isFlushed } = conditions;
   const server = await new InMemoryServer({ limits: { ...given, ...change } }).start();
   const headers = { "Content-Type": "application/json" };
+  // A full token bucket admits any push, so the limits on rate show in the second.
+  await server.request("/loki/api/v1/push", { method: "POST", headers, body });
   const pushed = await server.request("/loki/api/v1/push", { method: "POST", headers, body });
   if (isFlushed) await server.flush();
   const read = await server.get(path, { query, start: at(-60), end: at(60), step: "60" });

@@ -126,6 +126,6 @@ test("a multi-tenant query gets the strictest of its tenants' limits", async () 
   });
   assert.deepEqual(await getData(server, "query_range", { query: '{app="x"}', limit: "11" }), [
     400,
-    "max entries limit per query exceeded, limit > max_entries_limit (11 > 10)",
+    "max entries limit per query exceeded, limit > max_entries_limit (11 > 10); see limits_config.max_entries_limit_per_query",
   ]);
 });

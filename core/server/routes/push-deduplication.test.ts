@@ -1,6 +1,7 @@
 /**
  * Replays 120 pushes with duplicates, out-of-order entries and metadata (fixtures/push/entries),
- * and expects the entries that Loki 3.7.6 keeps.
+ * and expects the entries that Loki 3.7.6 keeps. Loki also drops the repeats within one push, which
+ * lokits keeps, so the replay leaves those out.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -10,8 +11,11 @@ import {
   InMemoryServer,
   type InMemoryServerOptions,
 } from "../../../fixtures/http/in-memory-server.ts";
+import { pushStream } from "../../../fixtures/push/rows.ts";
 import { rounds } from "../../../fixtures/rounds.ts";
+import { encodePush } from "../../ingest/codec/encode-proto.ts";
 import { DEFAULT_INGESTER } from "../../ingest/ingester/settings.ts";
+import { snappyEncodeBlock } from "../../lib/compress/snappy.ts";
 
 interface Entry {
   readonly time: string;
@@ -27,7 +31,17 @@ interface Recorded {
 
 const RECORDED_RUNS = ["push-1", "push-2"].map((name): Recorded => {
   const url = new URL(`../../../fixtures/push/entries/${name}.json`, import.meta.url);
-  return JSON.parse(readFileSync(url, "utf8"));
+  const { pushes, entries } = JSON.parse(readFileSync(url, "utf8"));
+  for (const { body } of pushes) {
+    const seen = new Set<string>();
+    for (const stream of body.streams) {
+      stream.values = stream.values.filter(([time, line, metadata]: [string, string, never]) => {
+        const key = entryKey({ time, labels: stream.stream, line, metadata });
+        return !seen.has(key) && seen.add(key);
+      });
+    }
+  }
+  return { pushes, entries };
 });
 
 async function setup(options: InMemoryServerOptions = {}): Promise<InMemoryServer> {
@@ -89,8 +103,8 @@ async function assertStoredEntries(
   assert.equal(await countEntries(server), expected.length, `${stage}, counted`);
 }
 
-async function countEntries(server: InMemoryServer): Promise<number> {
-  const query = 'sum(count_over_time({run=~".+"}[1000s]))';
+async function countEntries(server: InMemoryServer, selector = '{run=~".+"}'): Promise<number> {
+  const query = `sum(count_over_time(${selector}[1000s]))`;
   const reply = await server.get("query", { query, time: "1698462999" });
   const { data } = (await reply.json()) as { data: { result: { value: [number, string] }[] } };
   return Number(data.result[0]?.value[1] ?? 0);
@@ -159,6 +173,88 @@ function entryArbitrary() {
   });
 }
 
+/** The plain rule: each entry takes the first time at which it is unique and stays in order. */
+function moveRepeats(entries: readonly Entry[]): Entry[] {
+  const taken = new Set<string>();
+  const lastTimes = new Map<string, bigint>();
+  const sorted = [...entries].sort((a, b) => Number(BigInt(a.time) - BigInt(b.time)));
+  return sorted.map((entry) => {
+    const stream = JSON.stringify(entry.labels);
+    const lastTime = lastTimes.get(stream) ?? 0n;
+    let time = BigInt(entry.time) > lastTime ? BigInt(entry.time) : lastTime;
+    while (taken.has(entryKey({ ...entry, time: `${time}` }))) time++;
+    lastTimes.set(stream, time);
+    taken.add(entryKey({ ...entry, time: `${time}` }));
+    return { ...entry, time: `${time}` };
+  });
+}
+
+test("all equal lines of a push are kept in order, and resending it adds none", async () => {
+  // The low half of the first timestamp is 2^32 - 2, so moved lines carry into the high half.
+  const base = (1698462001_000000000n | 0xffffffffn) - 1n;
+  const entries = fc
+    .record({ lines: fc.constantFrom(2, 400), times: fc.constantFrom(0, 3, 500) })
+    .chain(({ lines, times }) =>
+      fc.array(
+        fc.record({
+          time: fc.nat(times).map((offset) => `${base + BigInt(offset)}`),
+          labels: fc.constantFrom({ run: "a" }, { run: "b" }),
+          line: fc.nat(lines).map((number) => `line ${number}`),
+          metadata: fc.constantFrom<Record<string, string>>(
+            {},
+            { a: "1", b: "2" },
+            { b: "2", a: "1" },
+          ),
+        }),
+        { minLength: 1, maxLength: 150, size: "max" },
+      ),
+    );
+  await fc.assert(
+    fc.asyncProperty(entries, fc.boolean(), fc.boolean(), async (sent, isSorted, isGrouped) => {
+      if (isSorted) sent.sort((a, b) => Number(BigInt(a.time) - BigInt(b.time)));
+      const groups = isGrouped
+        ? ["a", "b"].map((run) => sent.filter(({ labels }) => labels.run === run))
+        : sent.map((entry) => [entry]);
+      const streams = groups.map((group) => ({
+        stream: group[0]?.labels ?? { run: "empty" },
+        values: group.map(({ time, line, metadata }) => [time, line, metadata]),
+      }));
+      const server = await setup();
+      for (const stage of ["sent once", "sent twice"]) {
+        await replayPush(server, { body: { streams }, status: 204 });
+        await assertStoredEntries(server, { entries: moveRepeats(sent) }, stage);
+        await server.restart();
+      }
+    }),
+    { seed: 12, numRuns: rounds(40) },
+  );
+});
+
+test("equal lines are kept in protobuf and OTLP pushes, and after truncation", async () => {
+  const time = 1698462001_000000000n;
+  const limits = { maxLineSize: 7, maxLineSizeTruncate: true, discoverLogLevels: true };
+  const server = await setup({ limits: { ...limits, discoverServiceName: ["run"] } });
+  const listed = pushStream({ run: "x" }, [
+    [time, "refused 1"],
+    [time, "ok"],
+    [time, "refused 2"],
+  ]);
+  const record = { timeUnixNano: `${time}`, body: { stringValue: "refused" } };
+  const resource = {
+    resource: { attributes: [{ key: "service.name", value: { stringValue: "x" } }] },
+    scopeLogs: [{ logRecords: [record, record] }],
+  };
+  const pushes = [
+    ["/loki/api/v1/push", "x-protobuf", snappyEncodeBlock(encodePush([listed, listed])).slice()],
+    ["/otlp/v1/logs", "json", JSON.stringify({ resourceLogs: [resource, resource] })],
+  ] as const;
+  for (const [path, type, body] of [...pushes, ...pushes]) {
+    const headers = { "Content-Type": `application/${type}` };
+    assert.equal((await server.request(path, { method: "POST", headers, body })).status, 204);
+  }
+  assert.equal(await countEntries(server, '{service_name="x"}'), 6 + 4);
+});
+
 test("entries are deduplicated by timestamp, line and metadata across flushes and restarts", async () => {
   const sizes = fc.constantFrom(...Object.values(CHUNK_LAYOUTS), {
     chunkBlockSize: 8,
@@ -173,13 +269,12 @@ test("entries are deduplicated by timestamp, line and metadata across flushes an
         else if (action === "restart") await server.restart();
         else {
           const labels = { run: "x" };
-          const values = action.map(({ second, line, pairs }) => {
+          const sent = action.map(({ second, line, pairs }) => {
             const time = `169846200${second}000000000`;
-            const metadata = Object.fromEntries(pairs);
-            const entry = { time, labels, line, metadata };
-            expected.set(entryKey(entry), entry);
-            return [time, line, metadata];
+            return { time, labels, line, metadata: Object.fromEntries(pairs) };
           });
+          for (const entry of moveRepeats(sent)) expected.set(entryKey(entry), entry);
+          const values = sent.map(({ time, line, metadata }) => [time, line, metadata]);
           await replayPush(server, {
             body: { streams: [{ stream: labels, values }] },
             status: 204,

@@ -44,11 +44,11 @@ interface LimitCase {
 }
 
 const rateLimitMessage = ({ limit, bytes }: { limit: number; bytes: number }) =>
-  `Ingestion rate limit exceeded for user t (limit: ${limit} bytes/sec) while attempting to ingest '1' lines totaling '${bytes}' bytes, reduce log volume or contact your Loki administrator to see if the limit can be increased`;
-const STREAM_LIMIT_MESSAGE =
-  "Maximum active stream limit exceeded, reduce the number of active streams (reduce labels or reduce label values), or contact your Loki administrator to see if the limit can be increased, user: 't'";
+  `Ingestion rate limit exceeded for user t (limit: ${limit} bytes/sec) while attempting to ingest '1' lines totaling '${bytes}' bytes, reduce log volume or contact your Loki administrator to see if the limit can be increased; see limits_config.ingestion_rate_mb`;
+const streamLimitMessage = (key: string) =>
+  `Maximum active stream limit exceeded, reduce the number of active streams (reduce labels or reduce label values), or contact your Loki administrator to see if the limit can be increased, user: 't'; see limits_config.${key}`;
 const streamRateMessage = (size: number) =>
-  `entry with timestamp 2023-11-14 22:13:20 +0000 UTC ignored, reason: 'Per stream rate limit exceeded (limit: 10B/sec) while attempting to ingest for stream '{app="x"}' totaling ${size}B, consider splitting a stream via additional labels or contact your Loki administrator to see if the limit can be increased',\nuser 't', total ignored: 1 out of 1 for stream: {app="x"}`;
+  `entry with timestamp 2023-11-14 22:13:20 +0000 UTC ignored, reason: 'Per stream rate limit exceeded (limit: 10B/sec) while attempting to ingest for stream '{app="x"}' totaling ${size}B, consider splitting a stream via additional labels or contact your Loki administrator to see if the limit can be increased',\nuser 't', total ignored: 1 out of 1 for stream: {app="x"}; see limits_config.per_stream_rate_limit`;
 const secondsAfter = (seconds: number) => String(START + BigInt(seconds) * SECOND);
 
 /** Uses up the burst, then advances the clock by one second. */
@@ -57,9 +57,15 @@ async function exhaustBurst({ push, clock }: PushServer): Promise<void> {
   await clock.advance(1000);
 }
 
+/** Uses one byte of the burst, because a full bucket admits a push of any size. */
+async function useOneByte({ push }: PushServer): Promise<void> {
+  assert.equal((await push(...singleLinePush(1))).status, 204);
+}
+
 const CASES: Readonly<Record<string, LimitCase>> = {
   ingestion_burst_size_mb: {
-    limits: { ingestionRateBytes: 10, ingestionBurstBytes: 100 },
+    limits: { ingestionRateBytes: 10, ingestionBurstBytes: 101 },
+    before: useOneByte,
     push: singleLinePush,
     maxAccepted: 100,
     status: 429,
@@ -94,7 +100,8 @@ const CASES: Readonly<Record<string, LimitCase>> = {
     discarded: { lines: 1, bytes: 26 },
   },
   "ingestion_rate_mb counts metadata where it is allowed": {
-    limits: { ingestionRateBytes: 10, ingestionBurstBytes: 100, allowStructuredMetadata: true },
+    limits: { ingestionRateBytes: 10, ingestionBurstBytes: 101, allowStructuredMetadata: true },
+    before: useOneByte,
     // The line and the name `k` take 91 bytes, and the value makes up the rest.
     push: (size) => [stream({ app: "x" }, [now, filler(90), { k: filler(size - 91) }])],
     maxAccepted: 100,
@@ -104,7 +111,8 @@ const CASES: Readonly<Record<string, LimitCase>> = {
     discarded: { lines: 1, bytes: 101 },
   },
   per_stream_rate_limit_burst: {
-    limits: { perStreamRateLimit: 10, perStreamRateLimitBurst: 100 },
+    limits: { perStreamRateLimit: 10, perStreamRateLimitBurst: 101 },
+    before: useOneByte,
     push: singleLinePush,
     maxAccepted: 100,
     status: 429,
@@ -127,7 +135,7 @@ const CASES: Readonly<Record<string, LimitCase>> = {
     push: multiStreamPush,
     maxAccepted: 3,
     status: 429,
-    text: STREAM_LIMIT_MESSAGE,
+    text: streamLimitMessage("max_streams_per_user"),
     reason: "stream_limit",
     discarded: { lines: 1, bytes: 1 },
   },
@@ -136,7 +144,7 @@ const CASES: Readonly<Record<string, LimitCase>> = {
     push: multiStreamPush,
     maxAccepted: 4,
     status: 429,
-    text: STREAM_LIMIT_MESSAGE,
+    text: streamLimitMessage("max_global_streams_per_user"),
     reason: "stream_limit",
     discarded: { lines: 1, bytes: 1 },
   },
@@ -147,7 +155,7 @@ const CASES: Readonly<Record<string, LimitCase>> = {
     // Each ingester's share is 8 streams × 3 replicas / 4 ingesters.
     maxAccepted: 6,
     status: 429,
-    text: STREAM_LIMIT_MESSAGE,
+    text: streamLimitMessage("max_global_streams_per_user"),
     reason: "stream_limit",
     discarded: { lines: 1, bytes: 1 },
   },
@@ -156,7 +164,7 @@ const CASES: Readonly<Record<string, LimitCase>> = {
     push: multiStreamPush,
     maxAccepted: 2,
     status: 429,
-    text: STREAM_LIMIT_MESSAGE,
+    text: streamLimitMessage("max_streams_per_user"),
     reason: "stream_limit",
     discarded: { lines: 1, bytes: 1 },
   },
@@ -165,7 +173,7 @@ const CASES: Readonly<Record<string, LimitCase>> = {
     push: (size) => [stream({ [filler(size)]: "v" }, [now, "line"])],
     maxAccepted: 8,
     status: 400,
-    text: `stream '{xxxxxxxxx="v"}' has label name too long: 'xxxxxxxxx'`,
+    text: `stream '{xxxxxxxxx="v"}' has label name too long: 'xxxxxxxxx'; see limits_config.max_label_name_length`,
     reason: "label_name_too_long",
     discarded: { lines: 1, bytes: 4 },
   },
@@ -175,7 +183,7 @@ const CASES: Readonly<Record<string, LimitCase>> = {
     push: (size) => [stream({ app: `é${filler(size - 2)}` }, [now, "line"], [now, "two"])],
     maxAccepted: 8,
     status: 400,
-    text: `stream '{app="éxxxxxxx"}' has label value too long: 'éxxxxxxx'`,
+    text: `stream '{app="éxxxxxxx"}' has label value too long: 'éxxxxxxx'; see limits_config.max_label_value_length`,
     reason: "label_value_too_long",
     discarded: { lines: 2, bytes: 7 },
   },
@@ -184,7 +192,7 @@ const CASES: Readonly<Record<string, LimitCase>> = {
     push: (count) => [stream(numberedLabels("l", count), [now, "line"])],
     maxAccepted: 2,
     status: 400,
-    text: `entry for stream '{l0="v", l1="v", l2="v"}' has 3 label names; limit 2`,
+    text: `entry for stream '{l0="v", l1="v", l2="v"}' has 3 label names; limit 2; see limits_config.max_label_names_per_series`,
     reason: "max_label_names_per_series",
     discarded: { lines: 1, bytes: 4 },
   },
@@ -193,7 +201,7 @@ const CASES: Readonly<Record<string, LimitCase>> = {
     push: (count) => [stream(numberedLabels("l", count), [now, "line"])],
     maxAccepted: 2,
     status: 400,
-    text: `entry for stream '{l0="v", l1="v", l2="v", service_name="v"}' has 3 label names; limit 2`,
+    text: `entry for stream '{l0="v", l1="v", l2="v", service_name="v"}' has 3 label names; limit 2; see limits_config.max_label_names_per_series`,
     reason: "max_label_names_per_series",
     discarded: { lines: 1, bytes: 4 },
   },
@@ -202,7 +210,7 @@ const CASES: Readonly<Record<string, LimitCase>> = {
     push: singleLinePush,
     maxAccepted: 64,
     status: 400,
-    text: `Max entry size '64' bytes exceeded for stream '{app="x"}' while adding an entry with length '65' bytes`,
+    text: `Max entry size '64' bytes exceeded for stream '{app="x"}' while adding an entry with length '65' bytes; see limits_config.max_line_size`,
     reason: "line_too_long",
     discarded: { lines: 1, bytes: 65 },
   },
@@ -220,7 +228,7 @@ const CASES: Readonly<Record<string, LimitCase>> = {
     push: (ahead) => [stream({ app: "x" }, [secondsAfter(ahead), "line"])],
     maxAccepted: 60,
     status: 400,
-    text: `entry for stream '{app="x"}' has timestamp too new: 2023-11-14T22:14:21Z`,
+    text: `entry for stream '{app="x"}' has timestamp too new: 2023-11-14T22:14:21Z; see limits_config.creation_grace_period`,
     reason: "too_far_in_future",
     discarded: { lines: 1, bytes: 4 },
   },
@@ -284,7 +292,7 @@ const CASES: Readonly<Record<string, LimitCase>> = {
     ],
     maxAccepted: 0,
     status: 400,
-    text: `missing required labels 'app' for user 't' for stream '{team="v", zone="v"}' (policy: '')`,
+    text: `missing required labels 'app' for user 't' for stream '{team="v", zone="v"}' (policy: ''); see limits_config.enforced_labels`,
     reason: "missing_enforced_labels",
     discarded: { lines: 1, bytes: 4 },
   },
@@ -312,6 +320,37 @@ for (const [name, testCase] of Object.entries(CASES)) {
     ]);
   });
 }
+
+for (const [name, limits] of Object.entries({
+  tenant: { ingestionRateBytes: 100, ingestionBurstBytes: 200 },
+  stream: { perStreamRateLimit: 100, perStreamRateLimitBurst: 200 },
+})) {
+  test(`a ${name}'s full bucket admits one push above its burst, and the rate still holds`, async () => {
+    const server = createPushServer(limits);
+    let line = 0;
+    // Each line lists its stream again, as some clients do.
+    const push1000Bytes = async () => {
+      const streams = Array.from({ length: 10 }, () =>
+        stream({ app: "x" }, [String(START + BigInt(line++)), filler(100)]),
+      );
+      return (await server.push(...streams)).status;
+    };
+    assert.equal(await push1000Bytes(), 204);
+    await server.clock.advance(9900);
+    assert.equal(await push1000Bytes(), 429);
+    await server.clock.advance(100);
+    assert.equal(await push1000Bytes(), 204);
+    assert.deepEqual(server.stored(), { '{app="x"}': 20 });
+  });
+}
+
+test("an ingestion rate or burst of 0 admits no push above the burst", async () => {
+  for (const limits of [
+    { ingestionBurstBytes: 0 },
+    { ingestionRateBytes: 0, ingestionBurstBytes: 1 },
+  ])
+    assert.equal((await createPushServer(limits).push(...singleLinePush(2))).status, 429);
+});
 
 test("a limit of 0 means unlimited", async () => {
   const unlimited = {
@@ -365,14 +404,14 @@ test("ingester and validation rejections are reported together", async () => {
   assert.equal(status, 429);
   assert.equal(
     text,
-    `${STREAM_LIMIT_MESSAGE}\nMax entry size '8' bytes exceeded for stream '{app="long"}' while adding an entry with length '9' bytes\n`,
+    `${streamLimitMessage("max_streams_per_user")}\nMax entry size '8' bytes exceeded for stream '{app="long"}' while adding an entry with length '9' bytes; see limits_config.max_line_size\n`,
   );
 });
 
 test("block_ingestion_until rejects pushes until that time, or silently discards them with status 200", async () => {
   const until = { blockIngestionUntilMs: Number(START / 1_000_000n) + 60_000 };
   const server = createPushServer(until);
-  const text = `ingestion blocked for user 't' until '2023-11-14T22:14:20Z' with status code '260'\n`;
+  const text = `ingestion blocked for user 't' until '2023-11-14T22:14:20Z' with status code '260'; see limits_config.block_ingestion_until\n`;
   // 260 is the default status for blocked ingestion.
   assert.deepEqual(await server.push(...singleLinePush(7)), { status: 260, text });
   await server.clock.advance(59_999);
@@ -415,7 +454,7 @@ test("good streams of a push are stored, and each bad one is reported", async ()
   );
   assert.equal(response.status, 400);
   const tooLong = (name: string, size: number) =>
-    `Max entry size '8' bytes exceeded for stream '{app="${name}"}' while adding an entry with length '${size}' bytes`;
+    `Max entry size '8' bytes exceeded for stream '{app="${name}"}' while adding an entry with length '${size}' bytes; see limits_config.max_line_size`;
   const NO_LABELS_MESSAGE = "error at least one label pair is required per stream";
   assert.equal(
     response.text,
@@ -429,12 +468,12 @@ test("good streams of a push are stored, and each bad one is reported", async ()
   const later = await server.push(
     stream({ app: "third" }, [now, "new"]),
     // After the 4 bytes of "good", the 12-byte burst has room for only one of these lines.
-    stream({ app: "good" }, [now, "aaaaaaaa"], [now, "bbbbbbbb"]),
+    stream({ app: "good" }, [now, "aaaaaa"], [now, "bbbbbb"]),
   );
   assert.equal(later.status, 429);
   assert.match(
     later.text,
-    /^entry with timestamp .*'Per stream rate limit exceeded .*\nuser 't', total ignored: 1 out of 2 for stream: \{app="good"\}\nMaximum active stream limit exceeded/s,
+    /^entry with timestamp .*'Per stream rate limit exceeded .*\nuser 't', total ignored: 1 out of 2 for stream: \{app="good"\}; see limits_config.per_stream_rate_limit\nMaximum active stream limit exceeded/s,
   );
   const count = (reason: string) =>
     server.samples(new RegExp(`^loki_discarded_samples_total\\{reason="${reason}"`));

@@ -50,7 +50,7 @@ test("block_ingestion_policy_until rejects a policy's streams until that time, a
     stream({ team: "other" }, [now, "ok"]),
   ];
   const blocked =
-    "ingestion blocked for user 't' until '2023-11-14T22:14:20Z' with status code '260' (policy: 'audit')\n";
+    "ingestion blocked for user 't' until '2023-11-14T22:14:20Z' with status code '260' (policy: 'audit'); see limits_config.block_ingestion_policy_until\n";
   assert.deepEqual(await server.push(...streams), { status: BLOCKED_STATUS, text: blocked });
   assert.deepEqual(server.stored(), { '{team="money"}': 1, '{team="other"}': 1 });
   assert.deepEqual(server.samples(/^loki_discarded/), [
@@ -97,7 +97,7 @@ test("policy_enforced_labels requires both the global labels and those of the st
   const pushError = async (labels: Record<string, string>) =>
     (await server.push(stream(labels, [now, "l"]))).text;
   const missing = (names: string, labelText: string, name: string) =>
-    `missing required labels '${names}' for user 't' for stream '${labelText}' (policy: '${name}')\n`;
+    `missing required labels '${names}' for user 't' for stream '${labelText}' (policy: '${name}'); see limits_config.enforced_labels\n`;
   assert.equal(await pushError({ a: "1" }), missing("app,team", '{a="1"}', ""));
   assert.equal(await pushError({ app: "1", team: "x" }), "");
   // Equal priorities are decided by name, so beta wins over finance.
@@ -276,23 +276,23 @@ test("OTLP pushes have the same limits and get OTLP error responses", async () =
   assert.equal((await send({ maxLineSize: 4 }, "four")).status, 204);
   assert.deepEqual(await send({ maxLineSize: 4 }, "fives"), {
     status: 400,
-    text: `Max entry size '4' bytes exceeded for stream '{service_name="shop"}' while adding an entry with length '5' bytes`,
+    text: `Max entry size '4' bytes exceeded for stream '{service_name="shop"}' while adding an entry with length '5' bytes; see limits_config.max_line_size`,
     discarded: discardMetric("line_too_long"),
   });
   assert.deepEqual(await send({ blockIngestionUntilMs: until }, "line"), {
     status: BLOCKED_STATUS,
-    text: "ingestion blocked for user 't' until '2023-11-14T22:14:20Z' with status code '260'",
+    text: "ingestion blocked for user 't' until '2023-11-14T22:14:20Z' with status code '260'; see limits_config.block_ingestion_until",
     discarded: discardMetric("blocked_ingestion"),
   });
   assert.deepEqual(
     await send(limitsWithPolicies({ blockedUntilMs: new Map([["*", until]]) }), "line"),
     {
       status: BLOCKED_STATUS,
-      text: "ingestion blocked for user 't' until '2023-11-14T22:14:20Z' with status code '260' (policy: '')",
+      text: "ingestion blocked for user 't' until '2023-11-14T22:14:20Z' with status code '260' (policy: ''); see limits_config.block_ingestion_policy_until",
       discarded: discardMetric("blocked_ingestion_policy"),
     },
   );
-  const rate = { ingestionRateBytes: 1, ingestionBurstBytes: 1 };
+  const rate = { ingestionRateBytes: 0, ingestionBurstBytes: 1 };
   // An empty line has no bytes, so it fits any rate limit.
   assert.deepEqual([(await send(rate, "line")).status, (await send(rate, "")).status], [429, 204]);
 });

@@ -17,7 +17,7 @@ const now = String(START);
 const filler = (size: number) => "x".repeat(size);
 const secondsAgo = (seconds: number) => String(START - BigInt(seconds) * SECOND);
 const tooLongMessage = (name: string, size: number) =>
-  `Max entry size '8' bytes exceeded for stream '{app="${name}"}' while adding an entry with length '${size}' bytes`;
+  `Max entry size '8' bytes exceeded for stream '{app="${name}"}' while adding an entry with length '${size}' bytes; see limits_config.max_line_size`;
 const NO_LABELS_MESSAGE = "error at least one label pair is required per stream";
 
 const PUSH_METRICS = /^loki_(discarded|distributor_(lines|bytes))/;
@@ -192,7 +192,7 @@ test("only valid lines consume the rate limit, and a rate-limited push stores no
   const over = await server.push(stream({ app: "b" }, [now, "a"], [now, "bc"]), bad);
   assert.deepEqual(over, {
     status: 429,
-    text: "Ingestion rate limit exceeded for user t (limit: 1 bytes/sec) while attempting to ingest '2' lines totaling '3' bytes, reduce log volume or contact your Loki administrator to see if the limit can be increased\n",
+    text: "Ingestion rate limit exceeded for user t (limit: 1 bytes/sec) while attempting to ingest '2' lines totaling '3' bytes, reduce log volume or contact your Loki administrator to see if the limit can be increased; see limits_config.ingestion_rate_mb\n",
   });
   assert.deepEqual(server.stored(), { '{app="a"}': 1 });
   assert.deepEqual(server.samples(/^loki_discarded_bytes/), [
@@ -204,8 +204,9 @@ test("only valid lines consume the rate limit, and a rate-limited push stores no
 });
 
 test("the error lists a stream's first ten rejected lines and their total count", async () => {
-  const server = createPushServer({ perStreamRateLimit: 1, perStreamRateLimitBurst: 20 });
-  // The 20-byte burst fits the first two of these 14 lines.
+  const server = createPushServer({ perStreamRateLimit: 1, perStreamRateLimitBurst: 140 });
+  // What is left of the burst fits the first two of these 14 lines.
+  await server.push(stream({ app: "x" }, [String(START - 1n), filler(120)]));
   const lines = Array.from(
     { length: 14 },
     (_, i) => [String(START + BigInt(i)), filler(10)] as const,
@@ -218,12 +219,17 @@ test("the error lists a stream's first ten rejected lines and their total count"
     listed[0]!,
     /^entry with timestamp 2023-11-14 22:13:20.000000002 \+0000 UTC ignored/,
   );
-  assert.match(text, /user 't', total ignored: 12 out of 14 for stream: \{app="x"\}\n$/);
-  assert.deepEqual(server.stored(), { '{app="x"}': 2 });
+  assert.match(
+    text,
+    /user 't', total ignored: 12 out of 14 for stream: \{app="x"\}; see limits_config.per_stream_rate_limit\n$/,
+  );
+  assert.deepEqual(server.stored(), { '{app="x"}': 1 + 2 });
 });
 
 test("every stream that the ingester rejects is reported, last first", async () => {
   const server = createPushServer({ perStreamRateLimit: 1, perStreamRateLimitBurst: 4 });
+  // A full bucket would admit a push of any size.
+  await server.push(stream({ app: "a" }, [now, "1"]), stream({ app: "c" }, [now, "1"]));
   const { status, text } = await server.push(
     stream({ app: "a" }, [now, filler(5)]),
     stream({ app: "good" }, [now, "good"]),
@@ -233,7 +239,7 @@ test("every stream that the ingester rejects is reported, last first", async () 
   // Each error has two lines: the rejected entry's size, and then its stream.
   assert.match(
     text,
-    /^entry [^\n]* totaling 6B[^\n]*\n[^\n]*\{app="c"\}\nentry [^\n]* totaling 5B[^\n]*\n[^\n]*\{app="a"\}\n$/,
+    /^entry [^\n]* totaling 6B[^\n]*\n[^\n]*\{app="c"\}; see \S+\nentry [^\n]* totaling 5B[^\n]*\n[^\n]*\{app="a"\}; see \S+\n$/,
   );
   assert.deepEqual(server.stored()['{app="good"}'], 1);
 });
@@ -266,7 +272,7 @@ test("the error points out timestamps that are not in nanoseconds", async () => 
       stream({ app: "x" }, [String(START / factor), "l"]),
     );
     assert.deepEqual([status, text.startsWith(entry)], [400, true], text);
-    assert.ok(text.endsWith(` (nanoseconds expected, the number looks like ${unit})\n`), text);
+    assert.ok(text.includes(` (nanoseconds expected, the number looks like ${unit}); see `), text);
   }
   // These times are too old, but do not look like a current time in another unit, so they get no
   // such hint.

@@ -61,6 +61,11 @@ test("push responses match those of Loki 2.9.1", async () => {
     const recorded = RECORDED.find(({ name }) => name === testCase.name)!;
     if (REJECTED_BY_INGESTER.includes(testCase.name)) continue;
     const { method, headers, body } = testCase;
+    // Unlike in Loki, a full token bucket admits a push above its burst.
+    if (testCase.name === "ingestion rate") {
+      const values = [[String(clock.now()), "first"]];
+      await push(app, JSON.stringify({ streams: [{ stream: { a: "b" }, values }] }), headers);
+    }
     const request = new Request(`http://loki${testCase.path}`, {
       method,
       headers,
@@ -72,12 +77,9 @@ test("push responses match those of Loki 2.9.1", async () => {
     const text = await response.text();
     assert.equal(response.status, recorded.status, `${testCase.name}: ${text}`);
     const pattern = DIFFERENT_MESSAGES[testCase.name];
-    // lokits appends a hint to this message of Loki's.
-    const expected = recorded.text.replace(
-      /timestamp too old: .*/,
-      "$&; see reject_old_samples and reject_old_samples_max_age in limits_config",
-    );
-    if (pattern === undefined) assert.equal(maskVariableText(text), expected, testCase.name);
+    // lokits appends the name of the setting to Loki's messages.
+    const lokiText = maskVariableText(text).replace(/; see .*limits_config.*/, "");
+    if (pattern === undefined) assert.equal(lokiText, recorded.text, testCase.name);
     else assert.match(text, pattern, testCase.name);
     assert.equal(response.headers.get("content-type"), recorded.type, testCase.name);
   }
@@ -117,7 +119,7 @@ test("an ingester error determines the status and precedes validation errors", a
   assert.equal(rejected.status, 429);
   assert.match(
     rejected.text,
-    /^too many\nentry for stream '\{app="x"\}' has timestamp too old: .*\n$/,
+    /^too many; see limits_config.max_global_streams_per_user\nentry for stream '\{app="x"\}' has timestamp too old: .*\n$/,
   );
   assert.deepEqual(await push(app(new Unavailable("disk is gone")), body), {
     status: 503,

@@ -126,14 +126,14 @@ const CASES: Readonly<Record<string, LimitCase>> = {
       instantRequest(`rate({app="a1"}[${seconds}s])`, { maxQueryRangeMs: 60_000 }),
     maxAccepted: 60,
     status: 400,
-    text: "[interval] value exceeds limit: [1m1s] > [1m]\n",
+    text: "[interval] value exceeds limit: [1m1s] > [1m]; see limits_config.max_query_range\n",
   },
   "max_query_series, an instant query": {
     buildRequest: (count) =>
       instantRequest(`count_over_time({app=~"${appsRegex(count)}"}[1m])`, { maxQuerySeries: 5 }),
     maxAccepted: 5,
     status: 400,
-    text: "maximum of series (5) reached for a single query\n",
+    text: "maximum of series (5) reached for a single query; see limits_config.max_query_series\n",
   },
   "max_query_series, of all steps together": {
     buildRequest: (count) =>
@@ -144,14 +144,14 @@ const CASES: Readonly<Record<string, LimitCase>> = {
       ),
     maxAccepted: 5,
     status: 400,
-    text: "maximum of series (5) reached for a single query\n",
+    text: "maximum of series (5) reached for a single query; see limits_config.max_query_series\n",
   },
   max_entries_limit_per_query: {
     buildRequest: (limit) =>
       rangeRequest('{app="a1"}', { maxEntriesLimitPerQuery: 10 }, { limit: String(limit) }),
     maxAccepted: 10,
     status: 400,
-    text: "max entries limit per query exceeded, limit > max_entries_limit (11 > 10)",
+    text: "max entries limit per query exceeded, limit > max_entries_limit (11 > 10); see limits_config.max_entries_limit_per_query",
   },
   "max_entries_limit_per_query, ignored by metric queries": {
     // The accepted sizes send a metric query with a far larger limit. The rejected size sends a log
@@ -162,7 +162,7 @@ const CASES: Readonly<Record<string, LimitCase>> = {
         : rangeRequest('rate({app="a1"}[1m])', { maxEntriesLimitPerQuery: 10 }, { limit: "5000" }),
     maxAccepted: 10,
     status: 400,
-    text: "max entries limit per query exceeded, limit > max_entries_limit (11 > 10)",
+    text: "max entries limit per query exceeded, limit > max_entries_limit (11 > 10); see limits_config.max_entries_limit_per_query",
   },
   max_streams_matchers_per_query: {
     buildRequest: (count) =>
@@ -171,7 +171,7 @@ const CASES: Readonly<Record<string, LimitCase>> = {
       }),
     maxAccepted: 3,
     status: 400,
-    text: "max streams matchers per query exceeded, matchers-count > limit (4 > 3)\n",
+    text: "max streams matchers per query exceeded, matchers-count > limit (4 > 3); see limits_config.max_streams_matchers_per_query\n",
   },
   "max_streams_matchers_per_query, of one of two selectors": {
     buildRequest: (count) =>
@@ -183,7 +183,7 @@ const CASES: Readonly<Record<string, LimitCase>> = {
       ),
     maxAccepted: 3,
     status: 400,
-    text: "max streams matchers per query exceeded, matchers-count > limit (4 > 3)\n",
+    text: "max streams matchers per query exceeded, matchers-count > limit (4 > 3); see limits_config.max_streams_matchers_per_query\n",
   },
   max_chunks_per_query: {
     isFlushed: true,
@@ -197,21 +197,21 @@ const CASES: Readonly<Record<string, LimitCase>> = {
       rangeRequest('{zone="z"}', { maxQueryBytesRead: TOTAL_BYTES - excessBytes }),
     maxAccepted: 0,
     status: 400,
-    text: "the query would read too many bytes (query: 4.0 KiB, limit: 4.0 KiB); consider adding more specific stream selectors or reduce the time range of the query",
+    text: "the query would read too many bytes (query: 4.0 KiB, limit: 4.0 KiB); consider adding more specific stream selectors or reduce the time range of the query; see limits_config.max_query_bytes_read",
   },
   "max_query_bytes_read, a metric query": {
     buildRequest: (excessBytes) =>
       instantRequest('rate({zone="z"}[5m])', { maxQueryBytesRead: TOTAL_BYTES - excessBytes }),
     maxAccepted: 0,
     status: 400,
-    text: "the query would read too many bytes (query: 4.0 KiB, limit: 4.0 KiB); consider adding more specific stream selectors or reduce the time range of the query",
+    text: "the query would read too many bytes (query: 4.0 KiB, limit: 4.0 KiB); consider adding more specific stream selectors or reduce the time range of the query; see limits_config.max_query_bytes_read",
   },
   max_querier_bytes_read: {
     buildRequest: (excessBytes) =>
       rangeRequest('{zone="z"}', { maxQuerierBytesRead: TOTAL_BYTES - excessBytes }),
     maxAccepted: 0,
     status: 400,
-    text: "query too large to execute on a single querier: (query: 4.0 KiB, limit: 4.0 KiB); consider adding more specific stream selectors, reduce the time range of the query, or adjust parallelization settings",
+    text: "query too large to execute on a single querier: (query: 4.0 KiB, limit: 4.0 KiB); consider adding more specific stream selectors, reduce the time range of the query, or adjust parallelization settings; see limits_config.max_querier_bytes_read",
   },
   "max_querier_bytes_read, per split of split_queries_by_interval": {
     // The query is split into 4-second intervals, and the largest split has four lines.
@@ -222,7 +222,7 @@ const CASES: Readonly<Record<string, LimitCase>> = {
       }),
     maxAccepted: 0,
     status: 400,
-    text: "query too large to execute on a single querier: (query: 2.0 KiB, limit: 2.0 KiB); consider adding more specific stream selectors, reduce the time range of the query, or adjust parallelization settings",
+    text: "query too large to execute on a single querier: (query: 2.0 KiB, limit: 2.0 KiB); consider adding more specific stream selectors, reduce the time range of the query, or adjust parallelization settings; see limits_config.max_querier_bytes_read",
   },
   required_labels: {
     buildRequest: (missing) =>
@@ -231,7 +231,7 @@ const CASES: Readonly<Record<string, LimitCase>> = {
       }),
     maxAccepted: 0,
     status: 400,
-    text: "stream selector is missing required matchers [zone], labels present in the query were [app]",
+    text: "stream selector is missing required matchers [zone], labels present in the query were [app]; see limits_config.required_labels",
   },
   minimum_labels_number: {
     // The selector has four matchers minus `missing`, so one may be missing.
@@ -241,14 +241,14 @@ const CASES: Readonly<Record<string, LimitCase>> = {
       }),
     maxAccepted: 1,
     status: 400,
-    text: "stream selector has less label matchers than required: (present: [app, zone], number_present: 2, required_number_label_matchers: 3)",
+    text: "stream selector has less label matchers than required: (present: [app, zone], number_present: 2, required_number_label_matchers: 3); see limits_config.minimum_labels_number",
   },
   max_query_parallelism: {
     // A parallelism of 0 disables querying.
     buildRequest: (reduction) => rangeRequest('{app="a1"}', { maxQueryParallelism: 2 - reduction }),
     maxAccepted: 1,
     status: 429,
-    text: "querying is disabled, please contact your Loki operator",
+    text: "querying is disabled, please contact your Loki operator; see limits_config.max_query_parallelism",
   },
   "max_query_parallelism, labels": {
     buildRequest: (reduction) => ({
@@ -258,7 +258,7 @@ const CASES: Readonly<Record<string, LimitCase>> = {
     }),
     maxAccepted: 1,
     status: 429,
-    text: "querying is disabled, please contact your Loki operator",
+    text: "querying is disabled, please contact your Loki operator; see limits_config.max_query_parallelism",
   },
   "max_query_parallelism, series": {
     buildRequest: (reduction) => ({
@@ -268,14 +268,14 @@ const CASES: Readonly<Record<string, LimitCase>> = {
     }),
     maxAccepted: 1,
     status: 429,
-    text: "querying is disabled, please contact your Loki operator",
+    text: "querying is disabled, please contact your Loki operator; see limits_config.max_query_parallelism",
   },
   tsdb_max_query_parallelism: {
     buildRequest: (reduction) =>
       rangeRequest('{app="a1"}', { tsdbMaxQueryParallelism: 2 - reduction }),
     maxAccepted: 1,
     status: 429,
-    text: "querying is disabled, please contact your Loki operator",
+    text: "querying is disabled, please contact your Loki operator; see limits_config.tsdb_max_query_parallelism",
   },
   volume_enabled: {
     buildRequest: (off) => ({
@@ -295,7 +295,7 @@ const CASES: Readonly<Record<string, LimitCase>> = {
     }),
     maxAccepted: 3,
     status: 500,
-    text: "the query hit the max number of series limit (limit: 3 series)\n",
+    text: "the query hit the max number of series limit (limit: 3 series); see limits_config.volume_max_series\n",
   },
   "volume_max_series comes before the limit of the request": {
     buildRequest: (count) => ({
@@ -305,7 +305,7 @@ const CASES: Readonly<Record<string, LimitCase>> = {
     }),
     maxAccepted: 3,
     status: 500,
-    text: "the query hit the max number of series limit (limit: 3 series)\n",
+    text: "the query hit the max number of series limit (limit: 3 series); see limits_config.volume_max_series\n",
   },
   enable_multi_variant_queries: {
     buildRequest: (off) =>

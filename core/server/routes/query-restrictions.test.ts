@@ -174,7 +174,10 @@ test("blocked_queries matches queries by text, regex, hash and kind", async () =
         end: timestampAt(100),
       });
       if (status === 200) continue;
-      assert.deepEqual({ status, text }, { status: 400, text: "query blocked by policy\n" });
+      assert.deepEqual(
+        { status, text },
+        { status: 400, text: "query blocked by policy; see limits_config.blocked_queries\n" },
+      );
       found.push(query);
     }
     return found;
@@ -217,7 +220,7 @@ test("a multi-tenant query gets the strictest non-zero limit", async () => {
   );
   assert.deepEqual(await queryBoth(entries, "query_range", { ...LOG_QUERY_PARAMS, limit: "8" }), {
     status: 400,
-    text: "max entries limit per query exceeded, limit > max_entries_limit (8 > 7)",
+    text: "max entries limit per query exceeded, limit > max_entries_limit (8 > 7); see limits_config.max_entries_limit_per_query",
   });
   const length = { a: { maxQueryLengthMs: 3_600_000 }, b: { maxQueryLengthMs: 60_000 } };
   assert.match(
@@ -245,7 +248,7 @@ test("a multi-tenant query gets the strictest non-zero limit", async () => {
   const blocked = { b: { blockedQueries: [pattern] } };
   assert.equal(
     (await queryBoth(blocked, "query_range", LOG_QUERY_PARAMS)).text,
-    "query blocked by policy\n",
+    "query blocked by policy; see limits_config.blocked_queries\n",
   );
 });
 
@@ -330,7 +333,8 @@ test("max_concurrent_tail_requests rejects excess tails until one disconnects", 
   await openTail("b");
   assert.deepEqual(closeMessages, []);
   await openTail();
-  const limitExceeded = "1011 max concurrent tail requests limit exceeded, count > limit (3 > 2)";
+  const limitExceeded =
+    "1011 max concurrent tail requests limit exceeded, count > limit (3 > 2); see limits_config.max_concurrent_tail_requests";
   assert.deepEqual(closeMessages, [limitExceeded]);
   clients[0]!.abort();
   await settle();
@@ -359,6 +363,6 @@ test("a tail enforces the matcher limit", async () => {
   assert.deepEqual(closeMessages, []);
   await openTail("a", '{app="a1", all="yes"}');
   assert.deepEqual(closeMessages, [
-    "1011 max streams matchers per query exceeded, matchers-count > limit (2 > 1)",
+    "1011 max streams matchers per query exceeded, matchers-count > limit (2 > 1); see limits_config.max_streams_matchers_per_query",
   ]);
 });

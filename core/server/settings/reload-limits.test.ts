@@ -175,7 +175,7 @@ test("overrides configure policies, field discovery and time sharding", async ()
   assert.equal(tenantLimits.shardStreams.timeShardsAfterMs, 3_600_000);
   assert.deepEqual(await push("a", "l", { team: "money" }), {
     status: 400,
-    text: "missing required labels 'zone' for user 'a' for stream '{service_name=\"unknown_service\", team=\"money\"}' (policy: 'finance')\n",
+    text: "missing required labels 'zone' for user 'a' for stream '{service_name=\"unknown_service\", team=\"money\"}' (policy: 'finance'); see limits_config.enforced_labels\n",
   });
   // This stream matches the second selector of `finance`, which is still blocked (status 260).
   assert.equal((await push("a", "l", { team: "many", app: "x", zone: "z" })).status, 260);

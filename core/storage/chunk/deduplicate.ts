@@ -4,7 +4,13 @@
  * appended to a head block. Both compare rows with equal timestamps pairwise, and switch to a hash
  * table when there are many.
  */
-import { compareTimes, firstRowAfter, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
+import {
+  compareTimes,
+  firstRowAfter,
+  timeOrder,
+  toLanes,
+} from "../../lib/bytes/timestamp-lanes.ts";
+import { endsStep, type Steps } from "../../lib/concurrency/steps.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import { identityOrder } from "./sort.ts";
 
@@ -62,6 +68,44 @@ export function withoutDuplicates(
     count++;
   }
   return kept && duplicateOf && { kept: kept.subarray(0, count), duplicateOf };
+}
+
+/**
+ * Moves each duplicate to the next free nanosecond, in place. The rows after it move as far as is
+ * needed to keep their order: the lines a, b, a, c, all at time 5, get the times 5, 5, 6, 6.
+ */
+export function* separateDuplicates(block: Block): Steps {
+  const comparer = new EntryComparer(block);
+  const { lanes } = comparer;
+  const order = timeOrder(lanes, block.rows);
+  let index: RowHashTable | undefined;
+  /** The position in `order` of the first row with the current timestamp. */
+  let tieStart = 0;
+  for (let position = 1; position < block.rows; position++) {
+    if (endsStep(position)) yield;
+    const row = rowAt(order, position);
+    const previousRow = rowAt(order, position - 1);
+    if (compareTimes(lanes, row, lanes, previousRow) <= 0) {
+      lanes[2 * row] = lanes[2 * previousRow]!;
+      lanes[2 * row + 1] = lanes[2 * previousRow + 1]!;
+      if (index === undefined && position - tieStart > MAX_PAIRWISE_ROWS) {
+        index = new RowHashTable();
+        for (let other = tieStart; other < position; other++)
+          index.add(comparer.hash(rowAt(order, other)), rowAt(order, other));
+      }
+      const hash = index === undefined ? 0 : comparer.hash(row);
+      const original =
+        index?.find(hash, (other) => comparer.isSameEntry(row, other)) ??
+        findByScan(comparer, row, { rows: order, start: tieStart, end: position });
+      if (original === NO_ROW) {
+        index?.add(hash, row);
+        continue;
+      }
+      block.times[row]!++;
+    }
+    tieStart = position;
+    index = undefined;
+  }
 }
 
 function findByScan(

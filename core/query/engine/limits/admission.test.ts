@@ -71,7 +71,7 @@ const CASES: readonly LimitCase[] = [
     limits: { maxQueryBytesRead: 50_000 },
     request: createRangeRequest('{app=~".+"}'),
     message:
-      /^the query would read too many bytes \(query: \d+ KiB, limit: 49 KiB\); consider adding more specific stream selectors or reduce the time range of the query$/,
+      /^the query would read too many bytes \(query: \d+ KiB, limit: 49 KiB\); consider adding more specific stream selectors or reduce the time range of the query; see limits_config.max_query_bytes_read$/,
   },
   {
     name: "max_query_bytes_read",
@@ -83,13 +83,15 @@ const CASES: readonly LimitCase[] = [
     name: "max_entries_limit_per_query",
     limits: { maxEntriesLimitPerQuery: 10 },
     request: createRangeRequest('{app="a1"}', 11),
-    message: /^max entries limit per query exceeded, limit > max_entries_limit \(11 > 10\)$/,
+    message:
+      /^max entries limit per query exceeded, limit > max_entries_limit \(11 > 10\); see limits_config.max_entries_limit_per_query$/,
   },
   {
     name: "max_query_series",
     limits: { maxQuerySeries: 5 },
     request: createRangeRequest('count_over_time({app=~".+"}[1m])'),
-    message: /^maximum of series \(5\) reached for a single query$/,
+    message:
+      /^maximum of series \(5\) reached for a single query; see limits_config.max_query_series$/,
   },
   {
     name: "max_query_length",
@@ -102,7 +104,8 @@ const CASES: readonly LimitCase[] = [
     name: "max_query_range",
     limits: { maxQueryRangeMs: 60_000 },
     request: createRangeRequest('rate({app="a1"}[5m])'),
-    message: /^\[interval\] value exceeds limit: \[5m\] > \[1m\]$/,
+    message:
+      /^\[interval\] value exceeds limit: \[5m\] > \[1m\]; see limits_config.max_query_range$/,
   },
   {
     name: "max_chunks_per_query",
@@ -135,33 +138,36 @@ const CASES: readonly LimitCase[] = [
     name: "max_query_parallelism",
     limits: { maxQueryParallelism: 0 },
     request: createRangeRequest('{app="a1"}'),
-    message: /^querying is disabled, please contact your Loki operator$/,
+    message:
+      /^querying is disabled, please contact your Loki operator; see limits_config.max_query_parallelism$/,
   },
   {
     name: "tsdb_max_query_parallelism",
     limits: { tsdbMaxQueryParallelism: 0 },
     request: createRangeRequest('rate({app="a1"}[1m])'),
-    message: /^querying is disabled, please contact your Loki operator$/,
+    message:
+      /^querying is disabled, please contact your Loki operator; see limits_config.tsdb_max_query_parallelism$/,
   },
   {
     name: "max_streams_matchers_per_query",
     limits: { maxStreamsMatchersPerQuery: 1 },
     request: createRangeRequest('{app="a1", app=~"a.*"}'),
-    message: /^max streams matchers per query exceeded, matchers-count > limit \(2 > 1\)$/,
+    message:
+      /^max streams matchers per query exceeded, matchers-count > limit \(2 > 1\); see limits_config.max_streams_matchers_per_query$/,
   },
   {
     name: "required_labels",
     limits: { requiredLabels: ["zone"] },
     request: createRangeRequest('{app="a1"}'),
     message:
-      /^stream selector is missing required matchers \[zone\], labels present in the query were \[app\]$/,
+      /^stream selector is missing required matchers \[zone\], labels present in the query were \[app\]; see limits_config.required_labels$/,
   },
   {
     name: "minimum_labels_number",
     limits: { minimumLabelsNumber: 2 },
     request: createRangeRequest('{app="a1"}'),
     message:
-      /^stream selector has less label matchers than required: \(present: \[app\], number_present: 1, required_number_label_matchers: 2\)$/,
+      /^stream selector has less label matchers than required: \(present: \[app\], number_present: 1, required_number_label_matchers: 2\); see limits_config.minimum_labels_number$/,
   },
 ];
 

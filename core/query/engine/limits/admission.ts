@@ -134,7 +134,8 @@ export function checkQueryPolicy(expr: Expr, text: string, limits: Limits, tags 
   for (const rule of limits.blockedQueries) {
     if (rule.tags?.some((tag) => !requestTags.includes(tag))) continue;
     if (rule.types.length > 0 && !rule.types.includes(classifyQuery(expr))) continue;
-    if (matchesText(rule, text)) throw new BadRequest("query blocked by policy");
+    if (matchesText(rule, text))
+      throw new BadRequest("query blocked by policy; see limits_config.blocked_queries");
   }
 }
 

@@ -197,7 +197,7 @@ test("makePlan() rejects invalid parameters and exceeded limits", () => {
   check(
     'rate({a="b"}[2h])',
     limits({ maxQueryRangeMs: 3_600_000 }),
-    "[interval] value exceeds limit: [2h] > [1h]",
+    "[interval] value exceeds limit: [2h] > [1h]; see limits_config.max_query_range",
   );
   check(
     'variants(rate({a="b"}[1m])) of ({a="b"}[1m])',

@@ -5,7 +5,9 @@ import { PUSHER } from "../../../cluster/rpc/methods.ts";
 import { toRpcFailure } from "../../../cluster/rpc/status.ts";
 import { decodeProto } from "../../../ingest/codec/decode-proto.ts";
 import { sharedLabelCache } from "../../../ingest/codec/label-cache.ts";
+import { keepEqualLines } from "../../../ingest/distributor/equal-lines.ts";
 import { MemoryBudget } from "../../../lib/concurrency/memory-budget.ts";
+import { runStepsSync } from "../../../lib/concurrency/steps.ts";
 import { BatchStream } from "../../../model/push.ts";
 import type { Tenant } from "../../../model/tenant.ts";
 import type { Pusher } from "../../../ports/pusher.ts";
@@ -25,6 +27,7 @@ export function servePusher(
     path = PUSHER.push.path,
     memory = new MemoryBudget().holder("pushes"),
     resolveLabels = fromCache,
+    keepsEqualLines = (_tenant: Tenant): boolean => false,
   } = {},
 ): RpcHandlers {
   return {
@@ -42,7 +45,10 @@ export function servePusher(
             const { labels, labelText } = resolveLabels(tenant, raw.labelText);
             return new BatchStream(raw, labels, labelText);
           });
-          await pusher.push(tenant, streams);
+          const distinct = keepsEqualLines(tenant)
+            ? runStepsSync(keepEqualLines(streams))
+            : streams;
+          await pusher.push(tenant, distinct);
           return EMPTY_RESPONSE;
         } catch (error) {
           throw toRpcFailure(error);

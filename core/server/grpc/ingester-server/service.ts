@@ -42,6 +42,10 @@ export function serveIngester(
       memory: ingester.budget.holder("pushes"),
       // The streams serve as the cache of labels, which then takes no memory of its own.
       resolveLabels: (tenant, text) => ingester.find(tenant)?.find(text) ?? parseStreamLabels(text),
+      // A client may call the only ingester directly. Replicas must store what they were sent, since
+      // another replica may be a Loki, or a release that moves no lines.
+      keepsEqualLines: (tenant) =>
+        !ingester.deps.settings.isReplicated && deps.limits.forTenant(tenant).unorderedWrites,
     }),
     ...handleServerStream(QUERIER.query, (request, call) => {
       const querierSortsRows = call.metadata[LOKITS_QUERIER_KEY] === MERGING;
