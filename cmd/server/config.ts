@@ -15,6 +15,7 @@ import type { IngesterSettings } from "../../core/ingest/ingester/settings.ts";
 import type { Schema } from "../../core/model/schema.ts";
 import type { Level } from "../../core/ports/logger.ts";
 import type { BlindSpots } from "../../core/query/engine/blind-spots.ts";
+import { chooseBudgetBytes } from "../../core/server/roles/memory.ts";
 import { httpSettings, type ListenerSettings } from "../../core/server/settings/http-settings.ts";
 import { readIngesterSettings } from "../../core/server/settings/ingester-settings.ts";
 import { findRingStoreProblem, sharesRings } from "../../core/server/settings/ring-settings.ts";
@@ -107,6 +108,7 @@ export async function loadSettings(
       return isNew;
     },
     locateData: chooseStorageDirectory,
+    memoryBudgetBytes: chooseBudgetBytes(memoryLimit()),
     check: (config) => [...findLimitProblems(config), ...unsupportedProblems(config)],
   };
   let loaded = await loadConfig(options);

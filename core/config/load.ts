@@ -25,6 +25,7 @@ import type { FileLayer } from "./file.ts";
 import { isOn, readFlags } from "./flags.ts";
 import { ignoredAndDeprecatedWarnings } from "./ignored.ts";
 import { resolveLegacyAliases, unifyRenamedKeys } from "./legacy-aliases.ts";
+import { createMachineLayer } from "./machine-limits.ts";
 import { type PrintMode, printConfig } from "./print.ts";
 import { makeReadOnly, READ_ONLY_FOLDER } from "./read-only.ts";
 import { ineffectiveRetentionWarnings, shortRetentionWarnings } from "./retention-warnings.ts";
@@ -54,6 +55,8 @@ export interface LoadOptions {
   readonly locateData?: (dataDir: string, name: "chunks" | "rules") => Promise<DataLocation>;
   /** Replaces the default server's schema with the one that its bucket has. */
   readonly detectedPeriods?: readonly DetectedPeriod[];
+  /** The process's memory budget, from which the default server derives its limits. */
+  readonly memoryBudgetBytes?: number;
   /** Additional validation by higher layers, such as of selectors. */
   readonly check?: (config: Config) => readonly string[];
 }
@@ -171,8 +174,15 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
     throw new ConfigError("values", problems.join("\n"), located);
   }
 
+  const { memoryBudgetBytes } = options;
+  const withMachineLimits = (given: readonly Layer[]) =>
+    isDefaultServer && memoryBudgetBytes !== undefined
+      ? [...given, createMachineLayer(memoryBudgetBytes, given)]
+      : given;
+  const effective = new Config(withMachineLimits(layers), { isDefaultServer });
+
   return {
-    config: new Config(layers, { isDefaultServer }),
+    config: effective,
     file: fileName,
     isDefaultServer,
     readOnlyFolder,
@@ -198,8 +208,8 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
     healthUrl: isOn(processFlags.health) ? (processFlags["health.url"] ?? "") : undefined,
     overrideFiles: listOverrideFiles(config),
     isSet: (path) => explicit.some((layer) => layer.has(path)),
-    withOverrides: (overrides) => new Config([overrides, ...layers]),
-    text: (mode) => printConfig(config, mode),
+    withOverrides: (overrides) => new Config(withMachineLimits([overrides, ...layers])),
+    text: (mode) => printConfig(effective, mode),
   };
 }
 

@@ -48,7 +48,8 @@ export const LIMIT_TABLE = {
   // Ingestion.
   ingestionRateBytes: limit("ingestion_rate_mb", "mebibytes", 4 * MB, {
     flag: "distributor.ingestion-rate-limit-mb",
-    description: "Sustained ingestion rate, in MiB per second; pushes above it get 429",
+    description:
+      "Sustained ingestion rate, in MiB per second; pushes above it get 429. The default server derives it from its memory",
   }),
   ingestionBurstBytes: limit("ingestion_burst_size_mb", "mebibytes", 6 * MB, {
     flag: "distributor.ingestion-burst-size-mb",
@@ -163,7 +164,8 @@ export const LIMIT_TABLE = {
   }),
   maxGlobalStreamsPerUser: limit("max_global_streams_per_user", "int", 5000, {
     flag: "ingester.max-global-streams-per-user",
-    description: "Maximum number of active streams across all ingesters; 0 for no limit",
+    description:
+      "Maximum number of active streams across all ingesters; 0 for no limit. The default server derives it from its memory",
   }),
   unorderedWrites: limit("unordered_writes", "bool", true, {
     flag: "ingester.unordered-writes",
@@ -172,7 +174,8 @@ export const LIMIT_TABLE = {
   }),
   perStreamRateLimit: limit("per_stream_rate_limit", "size", 3 * MB, {
     flag: "ingester.per-stream-rate-limit",
-    description: "Sustained bytes per second for one stream",
+    description:
+      "Sustained bytes per second for one stream. The default server derives it from its memory",
   }),
   perStreamRateLimitBurst: limit("per_stream_rate_limit_burst", "size", 15 * MB, {
     flag: "ingester.per-stream-rate-limit-burst",
@@ -201,7 +204,8 @@ export const LIMIT_TABLE = {
   // Queries.
   maxQuerySeries: limit("max_query_series", "int", 500, {
     flag: "querier.max-query-series",
-    description: "Maximum number of series that a metric query may return",
+    description:
+      "Maximum number of series that a metric query may return. The default server derives it from its memory",
   }),
   maxQueryLookbackMs: limit("max_query_lookback", "span", 0, {
     flag: "querier.max-query-lookback",
@@ -307,7 +311,8 @@ export const LIMIT_TABLE = {
   }),
   volumeMaxSeries: limit("volume_max_series", "int", 1000, {
     flag: "limits.volume-max-series",
-    description: "Maximum number of series in a volume response",
+    description:
+      "Maximum number of series in a volume response. The default server derives it from its memory",
   }),
   requiredLabels: limit("required_labels", "strings", [], {
     description: "Labels that every stream selector must match on",

@@ -20,7 +20,7 @@ import { PARTIAL_SERIES_SUFFIX } from "../../model/warnings.ts";
 import type { QueryOutput, QueryRequest, RangeRequest } from "../../ports/query-service.ts";
 import { buildLogResult } from "../engine/execute.ts";
 import { listScans } from "../engine/limits/estimate.ts";
-import { exceedsSeriesLimit } from "../engine/operators/vector/result.ts";
+import { exceedsSeriesLimit, getSeriesLimit } from "../engine/operators/vector/result.ts";
 import { canSplitPlan } from "../engine/plan/distribution.ts";
 import { type LogPlan, type MetricPlan, makePlan, type Plan } from "../engine/plan/plan.ts";
 import { floorTo, lastStep } from "../engine/plan/steps.ts";
@@ -123,7 +123,7 @@ async function runMetricSplits(
   const response = buildMergedResponse({ kind: "matrix", series }, responses, stats);
   // Each split is within the series limit, but their union may not be.
   if (exceedsSeriesLimit(series.length, plan.seriesMax, { ...request, stats: response.stats.scan }))
-    series.length = plan.seriesMax;
+    series.length = getSeriesLimit(plan.seriesMax, request.partialSeries);
   return response;
 }
 

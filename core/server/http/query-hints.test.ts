@@ -23,6 +23,19 @@ interface ResponseBody {
   readonly data: { readonly result: readonly unknown[] };
 }
 
+test("Logs Drilldown gets at most 5,000 series under a higher limit", async () => {
+  const server = await new InMemoryServer({ limits: { maxQuerySeries: 250_000 } }).start();
+  await server.push(
+    { app: "a" },
+    Array.from({ length: 5001 }, (_, id) => [1, `id=${id}`]),
+  );
+  const params = { query: 'sum by (id) (count_over_time({app="a"} | logfmt [1h]))', step: "600" };
+  const count = async (headers = {}) =>
+    ((await (await server.get("query_range", params, headers)).json()) as ResponseBody).data.result
+      .length;
+  assert.deepEqual([await count(), await count(DRILLDOWN_HEADERS)], [5001, 5000]);
+});
+
 test("Logs Drilldown gets the first series and a warning where others get an error", async () => {
   const server = await setup({ maxQuerySeries: 5 });
   const instantParams = { ...COUNT_PER_APP, time: String(START + 60_000_000_000n) };

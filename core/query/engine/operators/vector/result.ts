@@ -96,15 +96,24 @@ function mergePoints(group: readonly Series[], stepTimes: readonly number[]): Ma
   };
 }
 
+/** Logs Drilldown groups by any field, and relies on the limit to get no more than it can draw. */
+const MAX_PARTIAL_SERIES = 5000;
+
+/** Returns the number of series that a result may have; 0 means any. */
+export function getSeriesLimit(maxSeries: number, partialSeries = false): number {
+  return partialSeries ? Math.min(maxSeries || Infinity, MAX_PARTIAL_SERIES) : maxSeries;
+}
+
 /**
  * Returns false within the limit. Past it, throws LimitExceeded, or warns and returns true if the
  * client accepts partial results.
  */
 export function exceedsSeriesLimit(
   count: number,
-  maxSeries: number,
+  configured: number,
   { partialSeries = false, stats }: ResultOptions["context"],
 ): boolean {
+  const maxSeries = getSeriesLimit(configured, partialSeries);
   if (maxSeries <= 0 || count <= maxSeries) return false;
   if (partialSeries) {
     addWarning(
