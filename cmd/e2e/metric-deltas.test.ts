@@ -15,7 +15,8 @@ const FLAGS = [
   "-distributor.max-line-size-truncate=true",
   "-validation.max-label-names-per-series=2",
   "-validation.allow-structured-metadata=true",
-  "-distributor.ingestion-rate-limit-mb=1",
+  // The bucket never refills, since a full one would admit a push above the burst.
+  "-distributor.ingestion-rate-limit-mb=0",
   "-distributor.ingestion-burst-size-mb=1",
   "-ingester.accept-late-lines=false",
   "-compactor.retention-enabled=true",

@@ -22,6 +22,7 @@ limits_config: {max_line_size: 10}`;
     assert.equal(code, 1);
     assert.match(stdout, /^error +query .*status 401.*\n +fix: pass valid credentials/m);
     assert.match(stdout, /^warning metrics .*lines were rejected.*line_too_long/m);
+    assert.match(stdout, /correct the sender, or change limits_config.max_line_size/);
   });
 });
 

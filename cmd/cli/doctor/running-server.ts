@@ -5,6 +5,7 @@
 
 import { STORE_MISMATCH } from "../../../core/ingest/ingester/store-binding.ts";
 import { isLoopback } from "../../../core/lib/net/addresses.ts";
+import { DISCARD_REASONS } from "../../../core/model/discard-reasons.ts";
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
 import { ACCEPT_LOSS_COMMAND } from "../../../core/model/wal-loss.ts";
 import { authHint, type Client } from "../../client/client.ts";
@@ -186,7 +187,11 @@ const SYMPTOMS_BY_METRIC: Readonly<Record<string, Symptom>> = {
   },
   loki_discarded_samples_total: {
     message: "lines were rejected",
-    fix: "the web UI's Server screen names the setting for each reason",
+    fix: "see the error in the server's log",
+  },
+  lokits_push_errors_total: {
+    message: "pushes were refused",
+    fix: "see the error in the server's log",
   },
   lokits_pushes_refused_total: {
     message: "pushes were rejected under load",
@@ -237,7 +242,10 @@ async function checkMetrics(client: Client, signal: AbortSignal): Promise<ProbeR
     const symptom = SYMPTOMS_BY_METRIC[name!];
     if (symptom === undefined || Number(value) === (symptom.healthyValue ?? 0)) continue;
     const createResult = symptom.isError ? failure : warning;
-    results.push(createResult(`${symptom.message}: ${line}`, symptom.fix));
+    const reason = /\breason="(\w+)"/.exec(line)?.[1] ?? "";
+    const setting = DISCARD_REASONS[reason]?.setting ?? /\bsetting="([\w.]+)"/.exec(line)?.[1];
+    const fix = setting === undefined ? symptom.fix : `correct the sender, or change ${setting}`;
+    results.push(createResult(`${symptom.message}: ${line}`, fix));
   }
   return results.length > 0 ? results : [ok("no rejections or failures since the start")];
 }

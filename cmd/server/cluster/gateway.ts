@@ -18,6 +18,7 @@ import { createAuditLog } from "../../../core/server/http/audit-log.ts";
 import { textResponse } from "../../../core/server/http/errors.ts";
 import { createGateway, type ProxyHandler, URL_KEYS } from "../../../core/server/http/gateway.ts";
 import { createGatewayAuth, gatewayAccess } from "../../../core/server/http/gateway-auth.ts";
+import { createPushErrorLog } from "../../../core/server/http/push-errors.ts";
 import { normalizeRequestPath } from "../../../core/server/http/router.ts";
 import { chooseBudgetBytes, createMemoryBudget } from "../../../core/server/roles/memory.ts";
 import { memoryLimit } from "../../platform/memory.ts";
@@ -54,6 +55,7 @@ export async function startGateway(settings: AppSettings): Promise<App> {
   });
   const authenticate = createGatewayAuth(listener.authMiddleware, settings.http);
   const auditLog = createAuditLog(logger, settings.http);
+  const pushErrorLog = createPushErrorLog({ clock: runtime.clock, logger, meter });
   // The gateway needs the guarantees of both roles, so that neither pushes nor queries starve.
   const memory = createMemoryBudget(
     config,
@@ -78,14 +80,12 @@ export async function startGateway(settings: AppSettings): Promise<App> {
     port: settings.http.port,
     fetch: async (request, env) => {
       const path = normalizeRequestPath(request);
-      const response =
-        (await authenticate(request, env)) ??
-        (path === "/ready" ? ready() : await gateway(request, env));
-      auditLog(request, {
-        path,
-        access: gatewayAccess(request.method, path),
-        status: response.status,
-      });
+      const rejection = await authenticate(request, env);
+      const response = rejection ?? (path === "/ready" ? ready() : await gateway(request, env));
+      const access = gatewayAccess(request.method, path);
+      auditLog(request, { path, access, status: response.status });
+      // The distributor logs the pushes that it refuses itself.
+      if (access === "write" && rejection !== undefined) await pushErrorLog(request, rejection);
       return response;
     },
     // The gateway does not limit the body size, because the upstream role does.

@@ -95,6 +95,7 @@ mouseAndKeyboardTest(
     await user.waitForText(/rejected \d lines: too old/);
     await user.activate("Server");
     await user.waitForText(/too old.*reject_old_samples_max_age/, "tr");
+    await user.waitForText(/400: invalid lines/, "tr");
     await user.waitForText("active", "tr");
     if (!user.byKeyboard) await checkAccessibility(page, "server");
     await user.activate("Send a test line");

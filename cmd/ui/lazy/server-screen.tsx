@@ -78,6 +78,7 @@ export function ServerScreen() {
       </Card>
       <Card title="Rejected lines" actions={<TestLineButton />}>
         {metrics.value && <RejectionTable metrics={metrics.value} />}
+        {metrics.value && <RefusalTable metrics={metrics.value} />}
         <details>
           <summary>How to send logs</summary>
           <div class="stack">
@@ -91,8 +92,9 @@ export function ServerScreen() {
   );
 }
 
-function RejectionTable({ metrics: { rejected } }: { metrics: ServerMetrics }) {
-  if (rejected.length === 0) return <p>None since this process started.</p>;
+function RejectionTable({ metrics: { rejected, refused } }: { metrics: ServerMetrics }) {
+  if (rejected.length === 0)
+    return refused.length === 0 ? <p>None since this process started.</p> : null;
   return (
     <Table name="Rejected lines by reason" headers={["Reason", "#Lines", "Setting"]}>
       {rejected.map(({ reason, lines, setting, tenant }) => (
@@ -109,6 +111,30 @@ function RejectionTable({ metrics: { rejected } }: { metrics: ServerMetrics }) {
         </tr>
       ))}
     </Table>
+  );
+}
+
+function RefusalTable({ metrics: { refused } }: { metrics: ServerMetrics }) {
+  if (refused.length === 0) return null;
+  return (
+    <>
+      <Table name="Refused pushes by status" headers={["Status", "#Pushes", "Setting"]}>
+        {refused.map(({ status, reason, pushes, setting }) => (
+          <tr key={status + setting}>
+            <td>
+              {status}: {reason}
+            </td>
+            <td class="number">
+              <b>{formatCount(pushes)}</b>
+            </td>
+            <td>
+              <code>{setting}</code>
+            </td>
+          </tr>
+        ))}
+      </Table>
+      <small>The server's log has the full error of each kind, once a minute.</small>
+    </>
   );
 }
 

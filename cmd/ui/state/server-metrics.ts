@@ -2,6 +2,7 @@
  * Reads ingestion and process statistics from `/metrics`. They cover only the selected tenants, and
  * only the server process that handles the request.
  */
+import { DISCARD_REASONS } from "../../../core/model/discard-reasons.ts";
 import { apiFetch } from "./api.ts";
 import { view } from "./view.ts";
 
@@ -10,6 +11,14 @@ export interface Rejection {
   readonly lines: number;
   readonly reason: string;
   /** The setting that controls the limit; "" if no setting is known for this reason. */
+  readonly setting: string;
+}
+
+/** The pushes of all tenants that got one status. */
+export interface Refusal {
+  readonly status: string;
+  readonly pushes: number;
+  readonly reason: string;
   readonly setting: string;
 }
 
@@ -23,29 +32,17 @@ export interface ServerMetrics {
   /** For how long uploads to the object store have been failing; 0 while they work. */
   readonly storeOutageMs: number;
   readonly rejected: readonly Rejection[];
+  readonly refused: readonly Refusal[];
 }
 
-/**
- * Maps a discard reason to a description and the setting that controls it. Settings without a dot
- * belong to `limits_config`.
- */
-const REASONS: Readonly<Record<string, readonly [description: string, key: string]>> = {
-  greater_than_max_sample_age: ["too old", "reject_old_samples_max_age"],
-  too_far_in_future: ["too far in the future", "creation_grace_period"],
-  too_far_behind: ["too far behind their stream", "ingester.accept_late_lines"],
-  out_of_order: ["out of order", "unordered_writes"],
-  rate_limited: ["rate limit exceeded", "ingestion_rate_mb"],
-  per_stream_rate_limit: ["per-stream rate limit exceeded", "per_stream_rate_limit"],
-  stream_limit: ["too many streams", "max_global_streams_per_user"],
-  line_too_long: ["too long", "max_line_size"],
-  max_label_names_per_series: ["too many labels", "max_label_names_per_series"],
-  label_name_too_long: ["label name too long", "max_label_name_length"],
-  label_value_too_long: ["label value too long", "max_label_value_length"],
-  missing_enforced_labels: ["a required label is missing", "enforced_labels"],
-  disallowed_structured_metadata: ["structured metadata is off", "allow_structured_metadata"],
-  structured_metadata_too_large: ["metadata is too large", "max_structured_metadata_size"],
-  structured_metadata_too_many: ["too much metadata", "max_structured_metadata_entries_count"],
-  blocked_ingestion: ["the tenant is blocked", "block_ingestion_until"],
+const STATUS_DESCRIPTIONS: Readonly<Record<string, string>> = {
+  200: "some OpenTelemetry records are invalid",
+  400: "invalid lines, labels or body",
+  401: "no valid credential or tenant",
+  403: "no permission to write",
+  413: "too large",
+  429: "over a limit",
+  503: "short of memory, disk space or ingesters",
 };
 
 export async function fetchServerMetrics(signal: AbortSignal): Promise<ServerMetrics> {
@@ -54,23 +51,26 @@ export async function fetchServerMetrics(signal: AbortSignal): Promise<ServerMet
     parseSamples(text, name).filter(({ tenant }) => tenant === "" || isSelectedTenant(tenant));
   const sum = (name: string) => listSamples(name).reduce((total, { value }) => total + value, 0);
   const rejected = listSamples("loki_discarded_samples_total").map(({ tenant, reason, value }) => {
-    const [description, key] = REASONS[reason] ?? [reason.replaceAll("_", " "), ""];
-    return {
-      tenant,
-      lines: value,
-      reason: description,
-      setting: /^\w+$/.test(key) ? `limits_config.${key}` : key,
-    };
+    const { description = reason.replaceAll("_", " "), setting = "" } =
+      DISCARD_REASONS[reason] ?? {};
+    return { tenant, lines: value, reason: description, setting };
   });
+  const refused = listSamples("lokits_push_errors_total").map(({ status, setting, value }) => ({
+    status,
+    pushes: value,
+    reason: STATUS_DESCRIPTIONS[status] ?? "failed",
+    setting,
+  }));
   return {
     fetchedAtMs: Date.now(),
     startedMs: 1000 * sum("process_start_time_seconds"),
-    lines: sum("loki_distributor_lines_received_total"),
-    bytes: sum("loki_distributor_bytes_received_total"),
+    lines: sum("lokits_accepted_lines_total"),
+    bytes: sum("lokits_accepted_bytes_total"),
     streams: sum("loki_ingester_memory_streams"),
     memoryBytes: sum("process_resident_memory_bytes"),
     storeOutageMs: 1000 * sum("lokits_ingester_store_outage_seconds"),
     rejected: rejected.filter(({ lines }) => lines > 0).sort((a, b) => b.lines - a.lines),
+    refused: refused.sort((a, b) => b.pushes - a.pushes),
   };
 }
 
@@ -80,6 +80,8 @@ function parseSamples(text: string, metricName: string) {
   return Array.from(text.matchAll(sampleLine), ([, labels = "", value]) => ({
     tenant: /\btenant="([^"]*)"/.exec(labels)?.[1] ?? "",
     reason: /\breason="([^"]*)"/.exec(labels)?.[1] ?? "",
+    status: /\bstatus="([^"]*)"/.exec(labels)?.[1] ?? "",
+    setting: /\bsetting="([^"]*)"/.exec(labels)?.[1] ?? "",
     value: Number(value),
   }));
 }

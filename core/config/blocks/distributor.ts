@@ -6,8 +6,7 @@ import { type KeyDefinition, setting, under } from "../key-definition.ts";
 import { kvstore, undocumentedInstanceKeys } from "./kvstore.ts";
 import { UNUSED_BY_SCHEDULING } from "./shared-reasons.ts";
 
-const REJECTIONS_NOT_LOGGED =
-  "refused lines are counted in loki_discarded_samples_total, not logged";
+const REJECTIONS_ALWAYS_LOGGED = "each kind of refused push is logged once a minute";
 const DIRECT_WRITES = "distributors write directly to ingesters";
 
 export const DISTRIBUTOR: readonly KeyDefinition[] = [
@@ -51,12 +50,12 @@ export const DISTRIBUTOR: readonly KeyDefinition[] = [
   setting("write_failures_logging.rate", "size", {
     default: "1KB",
     flag: "distributor.write-failures-logging.rate",
-    ignored: REJECTIONS_NOT_LOGGED,
+    ignored: REJECTIONS_ALWAYS_LOGGED,
   }),
   setting("write_failures_logging.add_insights_label", "bool", {
     default: "false",
     flag: "distributor.write-failures-logging.add-insights-label",
-    ignored: REJECTIONS_NOT_LOGGED,
+    ignored: REJECTIONS_ALWAYS_LOGGED,
   }),
   setting("push_worker_count", "int", {
     default: "256",

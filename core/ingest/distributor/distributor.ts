@@ -35,7 +35,12 @@ import { withLevels } from "./detect-level.ts";
 import { addDiscoveredFields } from "./discover-fields.ts";
 import { keepEqualLines } from "./equal-lines.ts";
 import { RateLimiter } from "./rate-limit.ts";
-import { countDiscarded, countLinesAndBytes, countReceived } from "./received-metrics.ts";
+import {
+  countAccepted,
+  countDiscarded,
+  countLinesAndBytes,
+  countReceived,
+} from "./received-metrics.ts";
 import { ingestionBlocked } from "./rejections.ts";
 import { COPIES_PER_REPLICA, STREAM_OVERHEAD_BYTES } from "./ring-pusher.ts";
 import { StreamSharder, shardByTime } from "./shard-streams.ts";
@@ -298,13 +303,16 @@ export class Distributor {
     limits: Limits,
     validated: ValidationResult,
   ): Promise<ValidationResult> {
-    const { pusher, clock } = this.#options;
+    const { pusher, clock, meter } = this.#options;
     try {
       if (streams.length > 0) await pusher.push(tenant, streams);
     } catch (error) {
-      if (error instanceof BadRequest) return mergeRejection(error, validated);
-      throw error;
+      if (!(error instanceof BadRequest)) throw error;
+      const merged = mergeRejection(error, validated);
+      countAccepted(meter, tenant, merged);
+      return merged;
     }
+    countAccepted(meter, tenant, validated);
     if (limits.simulatedPushLatencyMs > 0) await clock.sleep(limits.simulatedPushLatencyMs);
     return validated;
   }
@@ -329,6 +337,8 @@ function mergeRejection(rejection: BadRequest, validated: ValidationResult): Val
   return {
     ...validated,
     lines: lines - entries,
+    // The ingester reports no sizes, so its rejected lines count as average ones.
+    bytes: Math.round((validated.bytes * (lines - entries)) / lines),
     rejectedLines: validated.rejectedLines + entries,
     rejection:
       validationError === undefined

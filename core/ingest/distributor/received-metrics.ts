@@ -42,6 +42,12 @@ interface PushSize {
   readonly bytes: number;
 }
 
+export function countAccepted(meter: Meter, tenant: Tenant, { lines, bytes }: PushSize): void {
+  if (lines <= 0) return;
+  meter.count("lokits_accepted_lines_total", lines, { tenant });
+  meter.count("lokits_accepted_bytes_total", bytes, { tenant });
+}
+
 export function countDiscarded(meter: Meter, tenant: Tenant, reason: string, size: PushSize): void {
   meter.count("loki_discarded_samples_total", size.lines, { reason, tenant });
   meter.count("loki_discarded_bytes_total", size.bytes, { reason, tenant });

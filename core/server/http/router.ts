@@ -13,6 +13,7 @@ import { rejectCrossSite } from "./cross-site.ts";
 import { textResponse, toHttpError, unwrapDownstreamError } from "./errors.ts";
 import { mustCloseConnection } from "./form.ts";
 import { resolveLabelPolicy } from "./label-policy.ts";
+import type { PushErrorLog } from "./push-errors.ts";
 import { parseRequestUrl } from "./request-url.ts";
 import { type Handler, type Method, type Route, requiredAccess } from "./route.ts";
 import { parseRuleTarget } from "./rule-ownership.ts";
@@ -29,11 +30,12 @@ export interface MountOptions {
   /** The authentication middleware. If undefined, every request is allowed. */
   readonly authMiddleware?: AuthMiddleware | undefined;
   readonly auditLog?: AuditLog;
+  readonly pushErrorLog?: PushErrorLog;
 }
 
 /** Creates the Hono app that serves the routes. */
 export function mountRoutes(routes: readonly Route[], options: MountOptions): Hono {
-  const { prefix, observer, auditLog } = options;
+  const { prefix, observer, auditLog, pushErrorLog } = options;
   const app = new Hono({ getPath: normalizeRequestPath });
   for (const route of routes) {
     const metricLabel = routeLabel(route.path);
@@ -42,6 +44,7 @@ export function mountRoutes(routes: readonly Route[], options: MountOptions): Ho
       const { raw: request, path } = context.req;
       const access = requiredAccess(route, request.method);
       auditLog?.(request, { path, access, status: response.status });
+      if (access === "write" && response.status !== 204) await pushErrorLog?.(request, response);
       return recordSize(response, context, metricLabel);
     });
   }

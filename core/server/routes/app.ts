@@ -5,6 +5,7 @@ import type { QueryService } from "../../ports/query-service.ts";
 import { createAuditLog } from "../http/audit-log.ts";
 import { withGzip } from "../http/gzip.ts";
 import { getLabelPolicy } from "../http/label-policy.ts";
+import { createPushErrorLog } from "../http/push-errors.ts";
 import { createQueryLog } from "../http/query-log.ts";
 import { QueryTracker } from "../http/query-tracker.ts";
 import type { ReadRouteDeps } from "../http/read-request.ts";
@@ -59,6 +60,7 @@ export function createHttpApp(
     listTenants: services.listTenants,
     authMiddleware: services.authMiddleware,
     auditLog: createAuditLog(services.logger, settings),
+    pushErrorLog: createPushErrorLog({ ...services, meter: services.metrics }),
   });
 }
 

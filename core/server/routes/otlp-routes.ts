@@ -9,6 +9,7 @@ import { ProtoWriter } from "../../lib/bytes/proto.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { toHttpError } from "../http/errors.ts";
 import { mustCloseConnection } from "../http/form.ts";
+import { withErrorText } from "../http/push-errors.ts";
 import { type PushBodyDeps, withPushBody } from "../http/read-push.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
 import { type Route, type RouteCall, route } from "../http/route.ts";
@@ -33,7 +34,10 @@ export function otlpRoutes(
       );
       return partial === undefined
         ? new Response(null, { status: 204 })
-        : partialSuccessResponse(partial, request.headers.get("content-type") ?? "");
+        : withErrorText(
+            partialSuccessResponse(partial, request.headers.get("content-type") ?? ""),
+            partial.message,
+          );
     } catch (error) {
       const { status, text, level } = toHttpError(error);
       // A missing tenant gets the same plain 401 as on other routes.
@@ -41,7 +45,7 @@ export function otlpRoutes(
       if (level !== undefined) logger.log(level, "push over OTLP failed", { err: error });
       const response = statusResponse(status === 500 ? 503 : status, text);
       if (mustCloseConnection(request, error)) response.headers.set("Connection", "close");
-      return response;
+      return withErrorText(response, text);
     }
   }
 

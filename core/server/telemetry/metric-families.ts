@@ -123,6 +123,13 @@ const DISTRIBUTOR: readonly FamilyDefinition[] = [
   ],
   ["loki_rate_store_refresh_failures_total", "counter", "Failed stream rate requests."],
   ["loki_rate_store_refresh_duration_seconds", "histogram", "Duration of stream rate refreshes."],
+  ["lokits_accepted_lines_total", "counter", "Lines of pushes that were not rejected."],
+  ["lokits_accepted_bytes_total", "counter", "Bytes of those lines and their metadata."],
+  [
+    "lokits_push_errors_total",
+    "counter",
+    "Pushes refused in whole or in part, by status and by the setting that the error names.",
+  ],
   ["loki_discarded_samples_total", "counter", "Rejected lines."],
   ["loki_discarded_bytes_total", "counter", "Bytes of rejected lines."],
   ["loki_mutated_samples_total", "counter", "Lines truncated during ingestion."],
