@@ -69,8 +69,7 @@ export const INDEX_BYTES = 16 * MB;
  * default, 10,000 subrequests. Each staged push costs two subrequests, and each chunk costs one.
  */
 export const CRON_RUN_BUDGET = { pushes: 2000, bytes: 12 * MB, streams: 4000 };
-/**
- * How long an index listing is cached. It is short because the worker has no ingester: new lines
- * become visible only once their index file, written by another worker instance, is listed.
- */
+/** The pending pushes of a tenant that a query reads: twice what a cron run stores. */
+export const MAX_QUERIED_BACKLOG = { pushes: 4000, bytes: 24 * MB };
+/** How long an index listing is cached. It is short because other worker instances write the index. */
 export const LISTING_TTL_MS = 1000;

@@ -1,6 +1,7 @@
 /**
  * Assembles lokits for serverless platforms such as Cloudflare Workers. Queries read the bucket
- * directly. Pushes are staged as objects in the bucket, and scheduled jobs turn them into chunks.
+ * directly. Pushes are staged as objects in the bucket, where queries read them until scheduled jobs
+ * turn them into chunks.
  * Each isolate creates one service on its first request.
  */
 
@@ -11,6 +12,7 @@ import type { Config } from "../../core/config/config.ts";
 import type { LoadedConfig } from "../../core/config/load.ts";
 import { Distributor } from "../../core/ingest/distributor/distributor.ts";
 import { Inbox } from "../../core/ingest/inbox/inbox.ts";
+import { createInboxSource } from "../../core/ingest/inbox/inbox-source.ts";
 import { MemoryCache } from "../../core/lib/cache/cache.ts";
 import { MemoryBudget } from "../../core/lib/concurrency/memory-budget.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
@@ -47,6 +49,7 @@ import {
   INDEX_BYTES,
   LISTING_TTL_MS,
   MAX_PUSH_BYTES,
+  MAX_QUERIED_BACKLOG,
   MAX_QUERY_PAGE_BYTES,
   PREFETCH_LIMITS,
 } from "./limits.ts";
@@ -90,7 +93,9 @@ export async function openEdgeService(
   // Discovering the schema requires an open bucket, so the bucket gets limits that ignore the
   // schema. The limits for everything else also forbid metadata that the schema cannot store.
   const bucketLimits = new EdgeLimits(tenantLimits);
-  const schemaless = openBucket(store, config, { limits: bucketLimits, logger, metrics });
+  const cache = new MemoryCache(CACHE_BYTES + INDEX_BYTES);
+  metrics.onPrint((meter) => cache.report(meter));
+  const schemaless = openBucket(store, config, cache, { limits: bucketLimits, logger, metrics });
   const discoveredSchema = schema === undefined ? await discoverSchema(schemaless) : undefined;
   const bucket = schemaless.withSchema(schema ?? discoveredSchema!);
   const limits = new EdgeLimits(tenantLimits, discoveredSchema);
@@ -103,7 +108,7 @@ export async function openEdgeService(
     meter: metrics,
     search: bunSearch,
   });
-  const querier = createQuerier(bucket, activeDeletes, limits);
+  const querier = createQuerier(bucket, cache, activeDeletes, limits);
   const jobs = new ScheduledJobs({
     config,
     bucket,
@@ -164,10 +169,9 @@ function createConsoleLogger(config: Config): LineLogger {
 function openBucket(
   store: ObjectStore,
   config: Config,
+  memory: MemoryCache,
   { limits, logger, metrics }: SharedDeps,
 ): Bucket {
-  const memory = new MemoryCache(CACHE_BYTES + INDEX_BYTES);
-  metrics.onPrint((meter) => memory.report(meter));
   return new Bucket({
     objects: store,
     codecs,
@@ -186,9 +190,24 @@ function openBucket(
   });
 }
 
-function createQuerier(bucket: Bucket, activeDeletes: ActiveDeletes, limits: EdgeLimits): Querier {
+function createQuerier(
+  bucket: Bucket,
+  cache: MemoryCache,
+  activeDeletes: ActiveDeletes,
+  limits: EdgeLimits,
+): Querier {
+  const inbox = createInboxSource({
+    objects: bucket.objects,
+    schema: bucket.schema!,
+    codecs,
+    clock,
+    limits,
+    cache,
+    maxBacklog: MAX_QUERIED_BACKLOG,
+    expireListings: () => bucket.files.expireListings(),
+  });
   return new Querier({
-    sources: [new FilteredSource(bucket.source, activeDeletes)],
+    sources: [inbox, bucket.source].map((source) => new FilteredSource(source, activeDeletes)),
     limits,
     clock,
     search: bunSearch,

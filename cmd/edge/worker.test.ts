@@ -76,6 +76,7 @@ async function assertServes(worker: WorkerClient): Promise<void> {
     { stream: { app: "shop" }, values: [[`${Date.now() - 1000}000000`, "paid"] as const] },
   ];
   await worker.push(pushed);
+  assert.deepEqual(await worker.queryStreams({ query: '{app="shop"}' }), pushed);
   assert.ok((await worker.request("/flush", { method: "POST" })).ok);
   assert.deepEqual(await worker.queryStreams({ query: '{app="shop"}' }), pushed);
 

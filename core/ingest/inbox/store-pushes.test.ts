@@ -6,12 +6,15 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
+import { MemoryCache } from "../../lib/cache/cache.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { PushStream } from "../../model/push.ts";
 import { checkTenant, type Tenant } from "../../model/tenant.ts";
 import { msToNs } from "../../model/time.ts";
+import { throwIfIncomplete } from "../../model/warnings.ts";
+import type { LogSource } from "../../ports/log-source.ts";
 import { type Logger, NOOP_LOGGER } from "../../ports/logger.ts";
 import { NOOP_METER } from "../../ports/meter.ts";
 import { Querier } from "../../query/engine/querier.ts";
@@ -21,6 +24,7 @@ import { MemoryObjectStore } from "../../sim/store.ts";
 import { Bucket } from "../../storage/store/bucket.ts";
 import { NEW_SCHEMA } from "../../storage/store/index/discover-schema.ts";
 import { Inbox } from "./inbox.ts";
+import { createInboxSource } from "./inbox-source.ts";
 import { PUSHES_PREFIX } from "./push-object.ts";
 import { storePushes } from "./store-pushes.ts";
 
@@ -72,8 +76,18 @@ class Harness {
     return keys;
   }
 
-  async lines(tenant: Tenant): Promise<string[]> {
-    const deps = { sources: [this.openBucket().source], limits: LIMITS, search: portableSearch };
+  /** Returns the sources of a worker, which keep their caches. */
+  openWorkerSources(maxBacklog = { pushes: Infinity, bytes: Infinity }): LogSource[] {
+    const { clock, objects } = this;
+    const bucket = this.openBucket();
+    const deps = { codecs: portableCodecs, limits: LIMITS, schema: NEW_SCHEMA, clock, objects };
+    const expireListings = () => bucket.files.expireListings();
+    const cache = new MemoryCache();
+    return [createInboxSource({ ...deps, cache, maxBacklog, expireListings }), bucket.source];
+  }
+
+  async lines(tenant: Tenant, sources = [this.openBucket().source]): Promise<string[]> {
+    const deps = { sources, limits: LIMITS, search: portableSearch };
     const request = {
       kind: "range",
       query: '{app=~".+"}',
@@ -86,6 +100,7 @@ class Harness {
     } as const;
     const querier = new Querier({ ...deps, clock: this.clock });
     const response = await querier.prepare([tenant], request).run(new AbortController().signal);
+    throwIfIncomplete(response.warnings);
     assert.equal(response.result.kind, "streams");
     return response.result.streams.flatMap(({ entries }) => entries.map(({ line }) => line));
   }
@@ -226,4 +241,35 @@ test("a crash while a push is stored in part loses and duplicates nothing", asyn
     await harness.storePending();
     assert.deepEqual(await harness.lines(TENANT_A), ["one", "two"]);
   }
+});
+
+test("a worker's query has each acknowledged line once, wherever it is", async () => {
+  const harness = new Harness();
+  const sources = harness.openWorkerSources();
+  const streams = [createStream("db", 3, "three"), createStream("web", 9, "one", "two")];
+  await harness.inbox.push(TENANT_A, streams);
+  await harness.inbox.push(TENANT_B, [createStream("web", 8, "other")]);
+  const all = ["three", "one", "two"];
+  assert.deepEqual(await harness.lines(TENANT_A, sources), all);
+  // One stream is stored and the other one is written back.
+  await harness.storePending({ streams: 1 });
+  assert.deepEqual(await harness.lines(TENANT_A, sources), all);
+  await harness.clock.advance(1);
+  await harness.storePending();
+  assert.deepEqual(await harness.lines(TENANT_A, sources), all);
+  await harness.inbox.push(TENANT_A, streams);
+  assert.deepEqual(await harness.lines(TENANT_A, sources), all);
+});
+
+test("a worker's query fails if a push is damaged, or too many are pending", async () => {
+  const harness = new Harness();
+  for (const line of ["one", "two"])
+    await harness.inbox.push(TENANT_A, [createStream("web", 9, line)]);
+  const limited = harness.openWorkerSources({ pushes: 1, bytes: Infinity });
+  await assert.rejects(harness.lines(TENANT_A, limited), /too many pushes are pending/);
+  await harness.objects.put((await harness.pendingKeys())[0]!, utf8("damaged"));
+  await assert.rejects(harness.lines(TENANT_A, harness.openWorkerSources()), /cannot be read/);
+  await harness.storePending();
+  await assert.rejects(harness.lines(TENANT_A, harness.openWorkerSources()), /accept-loss/);
+  assert.deepEqual(await harness.lines(TENANT_B, harness.openWorkerSources()), []);
 });

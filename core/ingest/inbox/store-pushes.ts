@@ -27,15 +27,18 @@ import {
   parsePushTenant,
 } from "./push-object.ts";
 
-export interface StorePushesOptions {
-  readonly objects: ObjectStore;
-  readonly sink: ChunkSink;
+export interface PushIngesterDeps {
   readonly schema: Schema;
   readonly codecs: Codecs;
   readonly encoding: EncodingName;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly meter: Meter;
+}
+
+export interface StorePushesOptions extends PushIngesterDeps {
+  readonly objects: ObjectStore;
+  readonly sink: ChunkSink;
   /** No new batch starts after this many pushes or bytes. The rest wait for the next run. */
   readonly budget?: {
     readonly pushes: number;
@@ -104,16 +107,21 @@ export async function storePushes(options: StorePushesOptions): Promise<StoredPu
   return totals;
 }
 
+export function createPushIngester(deps: PushIngesterDeps): Ingester {
+  const { schema, codecs, encoding, clock, logger, meter } = deps;
+  // Pushes may be listed out of timestamp order, so no line may count as too old.
+  const maxChunkAgeMs = Number.MAX_SAFE_INTEGER;
+  const settings = { ...DEFAULT_INGESTER, chunkEncoding: encoding, maxChunkAgeMs };
+  return new Ingester({ schema, codecs, clock, logger, meter, settings, limits: LIMITS });
+}
+
 async function storeBatch(
   keys: readonly string[],
   maxStreams: number,
   options: StorePushesOptions,
 ): Promise<StoredPushes & { readonly streams: number }> {
-  const { objects, sink, logger, encoding, ...deps } = options;
-  // Pushes may be listed out of timestamp order, so no line may count as too old.
-  const maxChunkAgeMs = Number.MAX_SAFE_INTEGER;
-  const settings = { ...DEFAULT_INGESTER, chunkEncoding: encoding, maxChunkAgeMs };
-  const ingester = new Ingester({ ...deps, settings, logger, limits: LIMITS });
+  const { objects, sink, logger } = options;
+  const ingester = createPushIngester(options);
   const ingestedKeys: string[] = [];
   let lines = 0;
   let damaged = 0;
