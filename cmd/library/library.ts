@@ -13,7 +13,7 @@ import type { QueryResult } from "../../core/model/result.ts";
 import { createFileLabel } from "../query/files/file-label.ts";
 import { queryInputFiles } from "../query/files/file-query.ts";
 import { planFileSearch } from "../query/files/file-search.ts";
-import { openFiles as openPlainFiles } from "../query/files/input-files.ts";
+import { openFiles as openPlainFiles, wasFullyRead } from "../query/files/input-files.ts";
 import { NO_GREP_OPTIONS, searchesAllStreams, searchToLogql } from "../query/grep-to-logql.ts";
 import { openRemoteSource, type RemoteLocation } from "../query/remote-source.ts";
 import { findSearchAfterQuery, translateForFiles } from "../query/search-syntax.ts";
@@ -101,7 +101,7 @@ export function openFiles(
     });
     if (options.strict === false) return response;
     return checkAtEnd(response, () => {
-      if (files.unreadableNamedCount > 0 || files.inputs.some(({ isDamaged }) => isDamaged))
+      if (!wasFullyRead(files))
         throw new Error(`the result is incomplete: ${readErrors.join("; ")}`);
     });
   };

@@ -17,7 +17,7 @@ import { queryInputFiles } from "../../query/files/file-query.ts";
 import { ALL_FILES, planFileSearch } from "../../query/files/file-search.ts";
 import { createFollowUpSource } from "../../query/files/follow-up.ts";
 import type { InputFile } from "../../query/files/input-file.ts";
-import { type NamedLog, openResolvedFiles } from "../../query/files/input-files.ts";
+import { type NamedLog, openResolvedFiles, wasFullyRead } from "../../query/files/input-files.ts";
 import { describeGuessedTimes, describeMissingTimes } from "../../query/files/timestamp-notes.ts";
 import { getLooksLikeRegexWarning, NO_GREP_OPTIONS } from "../../query/grep-to-logql.ts";
 import { readFileLines } from "../../query/read-lines.ts";
@@ -124,8 +124,7 @@ export async function openFileSource(flags: Flags): Promise<LogSource> {
           return readFileLines(name === undefined ? inputs : findByName(inputs, name), window);
         },
         checkComplete() {
-          const isDamaged = files.unreadableNamedCount > 0 || inputs.some((file) => file.isDamaged);
-          if (flags.isEnabled("strict") && (isDamaged || unreadable.length > 0))
+          if (flags.isEnabled("strict") && (!wasFullyRead(files) || unreadable.length > 0))
             throw new Error(
               `the result is incomplete: ${[...unreadable, ...readErrors].join("; ")}`,
             );
