@@ -98,7 +98,9 @@ export function describeRemedies(warnings: readonly string[], optOut?: string): 
     sentences.push(`The time range after ${printTime(range.throughMs)} still works${before}.`);
   }
   if (problems.some((text) => text.startsWith("chunk ")))
-    sentences.push("Restore the chunk from a backup, or run `lokits compact accept-loss`.");
+    sentences.push(
+      "Restore the chunk from a backup, or run `lokits compact accept-loss --store BUCKET`.",
+    );
   else if (problems.some((text) => /^index \S+: /.test(text)))
     sentences.push("Run `lokits compact verify`, which says how to repair the index.");
   else sentences.push("Repeat the query when the cause is fixed.");

@@ -7,7 +7,7 @@ import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import { ChunkBuilder } from "../chunk/builder.ts";
-import { readBlock, readSymbols, readTable } from "../chunk/decode.ts";
+import { type ChunkTable, readBlock, readSymbols, readTable } from "../chunk/decode.ts";
 import { type ChunkObject, encodeObject } from "../chunk/object.ts";
 import type { DeleteCounts, StreamDeletes } from "../deletes/filter.ts";
 import type { ChunkStore } from "../store/chunks/chunk-store.ts";
@@ -62,14 +62,7 @@ export async function rewriteObject(
   const table = readTable(object.chunk);
   const symbols = await readSymbols(object.chunk, table, codecs);
   const counts: DeleteCounts = new Map();
-  /** Size limits are off so that the new chunk keeps the original block boundaries. */
-  const builder = new ChunkBuilder({
-    format: table.format >= 4 ? 4 : 3,
-    encoding: table.encoding,
-    blockSize: Number.POSITIVE_INFINITY,
-    targetSize: 0,
-    codecs,
-  });
+  const builder = startCopy(table, codecs);
   for (const meta of table.blocks) {
     const block = await readBlock(object.chunk, table, meta, symbols, codecs);
     const rest = deletes.apply(block, counts);
@@ -77,6 +70,25 @@ export async function rewriteObject(
     if (rest.rows > 0) builder.cut();
   }
   if (builder.rows === 0) return { kind: "emptied", counts };
+  return { kind: "rewritten", counts, ...(await encodeCopy(object, builder)) };
+}
+
+/** Returns a builder without size limits, so that a copy keeps the original's block boundaries. */
+export function startCopy({ format, encoding }: ChunkTable, codecs: Codecs): ChunkBuilder {
+  return new ChunkBuilder({
+    format: format >= 4 ? 4 : 3,
+    encoding,
+    blockSize: Number.POSITIVE_INFINITY,
+    targetSize: 0,
+    codecs,
+  });
+}
+
+/** Returns the object and index entry of the builder's lines, in the stream of `object`. */
+export async function encodeCopy(
+  object: ChunkObject,
+  builder: ChunkBuilder,
+): Promise<{ ref: ChunkRef; object: Uint8Array }> {
   const chunk = await builder.close();
   const { minTime, maxTime } = builder.bounds();
   const fromMs = nsToMs(minTime);
@@ -89,7 +101,7 @@ export async function rewriteObject(
     kb: roundToKb(builder.uncompressedSize),
     entries: builder.rows,
   };
-  return { kind: "rewritten", counts, ref, object: bytes };
+  return { ref, object: bytes };
 }
 
 /** Returns the candidates that match at least one line of the chunk. Throws Corrupt. */

@@ -15,7 +15,12 @@ import { StoreUnreachable } from "../../../model/errors.ts";
 import { DAY_MS } from "../../../model/schema.ts";
 import { addWarning } from "../../../model/stats.ts";
 import { nsToMs } from "../../../model/time.ts";
-import { asNote, NO_SIZES_WARNING, withAffectedRange } from "../../../model/warnings.ts";
+import {
+  asNote,
+  NO_SIZES_WARNING,
+  parseWarning,
+  withAffectedRange,
+} from "../../../model/warnings.ts";
 import type { Select } from "../../../ports/log-source.ts";
 import type { Meter } from "../../../ports/meter.ts";
 import { overlaps, type Window } from "../../tsdb/chunk-list.ts";
@@ -39,6 +44,8 @@ const UPLOADED_ONLY_LISTING_MS = 5000;
 /** The memory for each series of each file, and for each chunk. A scan adds a span to each chunk. */
 const SCANNED_ITEM_BYTES = 200;
 const LISTED_ITEM_BYTES = 64;
+/** The number of latest queries whose warnings are remembered. */
+const REMEMBERED_QUERIES = 16;
 const MIN_PREFETCHED_DAYS = 3;
 
 export interface IndexesOptions {
@@ -73,6 +80,8 @@ const findSeries: Visit = (file, query, found) => file.find(query, found);
 
 export class Indexes {
   readonly #options: IndexesOptions;
+  /** The warnings of the latest queries, oldest first. Those of running queries still grow. */
+  readonly #recentWarnings = new Set<readonly string[]>();
 
   constructor(options: IndexesOptions) {
     this.#options = options;
@@ -169,6 +178,23 @@ export class Indexes {
   }
 
   /**
+   * A time range in which a recent query has met a damaged chunk is listed anew, so that it answers
+   * as soon as its index has been repaired.
+   */
+  #chooseListingAgeMs(select: Select): number | undefined {
+    const recent = this.#recentWarnings;
+    const own = select.stats?.warnings;
+    const window = indexWindow(select);
+    const isDamageInWindow = (warning: string) =>
+      warning.startsWith("chunk ") && overlaps(parseWarning(warning).range ?? window, window);
+    const hasDamage = [...recent].some((other) => other !== own && other.some(isDamageInWindow));
+    if (own !== undefined) recent.add(own);
+    if (recent.size > REMEMBERED_QUERIES) recent.delete(recent.values().next().value!);
+    if (hasDamage) return 0;
+    return select.uploadedOnly ? UPLOADED_ONLY_LISTING_MS : undefined;
+  }
+
+  /**
    * Calls `visit` on each relevant index file, and returns the final listing of each table. If the
    * compactor replaces a file during the lookup, its table is listed again.
    */
@@ -182,7 +208,7 @@ export class Indexes {
     const lags: Lag[] = [];
     const freshness = {
       onStale: (lag: Lag) => lags.push(lag),
-      maxAgeMs: select.uploadedOnly ? UPLOADED_ONLY_LISTING_MS : undefined,
+      maxAgeMs: this.#chooseListingAgeMs(select),
     };
     const noteIfUnneeded = (error: Error): boolean => {
       if (!(error instanceof StoreUnreachable) || !files.isCovered(window.fromMs)) return false;
