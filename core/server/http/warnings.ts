@@ -55,7 +55,7 @@ export function warningsMember(warnings: readonly string[]): string {
  * incomplete result once, and throws if the request is strict.
  */
 export function createWarningCheck(
-  { headers }: Request,
+  { headers }: Pick<Request, "headers">,
   form: Form,
   { strictQueries, meter }: { strictQueries: boolean; meter: Meter },
 ): (warnings: readonly string[]) => void {

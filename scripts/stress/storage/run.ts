@@ -67,7 +67,7 @@ const RESYNC_MS = 5 * MINUTE_MS;
  * The kinds of violation:
  * - "lost line": an acknowledged line cannot be read from the bucket.
  * - "doubled line": a query returned a line twice.
- * - "incomplete result": a query omitted an acknowledged line without a warning.
+ * - "incomplete result": a query omitted an acknowledged line and did not fail.
  * - "surviving text": a deleted line is still stored or returned.
  * - "filled disk": optional rewriting took the space that pushes need.
  * - "no recovery": a server did not start, or work did not finish after the faults ended.
@@ -87,7 +87,7 @@ export interface Violation {
 
 export interface Report {
   readonly setup: Setup & FaultRates & { readonly action: OperatorAction | undefined };
-  /** Event totals. For example, `completeQueries` counts the queries that succeeded without warnings. */
+  /** Event totals. For example, `completeQueries` counts the queries that succeeded. */
   readonly counts: Readonly<Record<string, number>>;
   /** The first violation of each invariant. */
   readonly violations: readonly Violation[];
@@ -525,8 +525,8 @@ class StorageRun {
   }
 
   /**
-   * Runs a query and checks its result against the acknowledged lines. If the query fails or has
-   * warnings, returns their text instead.
+   * Runs a query and checks its result against the acknowledged lines. If the query fails, it
+   * returns the error's text.
    */
   async #query(
     querier: Querier,

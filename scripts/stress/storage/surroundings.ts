@@ -148,8 +148,6 @@ const SUBJECTS = {
     }[fault];
     const only = env.random.pick([undefined, env.random.pick(deployment.servers).name]);
     await deployment.compactReliably();
-    // A querier takes the lines for too old to be in an ingester.
-    if (skewMs > 0) ledger.allowIncompleteResults();
     for (const errorMs of [skewMs, 0]) {
       const isLive = env.random.chance(0.5);
       if (!isLive) await stop(operator);

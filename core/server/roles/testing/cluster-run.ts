@@ -1,6 +1,6 @@
 /**
  * Runs one seed of the cluster simulation. During a scenario, clients push unique lines and query
- * them, and ingesters flush. A query that neither fails nor warns must return every line that was
+ * them, and ingesters flush. A query that does not fail must return every line that was
  * acknowledged before it began, once, and so must a rule (rule-check.ts). Afterwards the ring must
  * recover by itself.
  */
@@ -246,6 +246,7 @@ class ClusterRun {
       throughMs,
       stepMs: HOUR_MS,
       limit,
+      strictQueries: running!.server.context.config.bool("frontend.strict_queries"),
     };
     const frontend = random.chance(0.2) ? running!.queryRoles?.frontend : undefined;
     const found = await queryLines(frontend ?? running!.server.querier!, request).catch(String);

@@ -15,6 +15,7 @@ import { NO_FLUSHED_CHUNKS } from "../../../model/flushed-chunks.ts";
 import type { PushStream } from "../../../model/push.ts";
 import type { ReplicationSet } from "../../../ports/ring.ts";
 import { Querier } from "../../../query/engine/querier.ts";
+import { resultEntries } from "../../../query/frontend/merge.ts";
 import { CompleteReads } from "../../../query/remote/complete-reads.ts";
 import { StoreIdentity } from "../../../storage/store/identity.ts";
 import { Buckets } from "../../../storage/store/objects/buckets.ts";
@@ -129,6 +130,27 @@ const BUGS = {
   "a stopping member flushes only once": {
     scenario: "failed final flush",
     settings: { "ingester.shutdown_flush_timeout": 0n },
+  },
+  "an incomplete result only warns": {
+    scenario: "store outage of pods",
+    settings: { "frontend.strict_queries": false },
+  },
+  "a gap does not count if the limit is reached": {
+    scenario: "store outage of pods",
+    install() {
+      const { prepare } = Querier.prototype;
+      return patch(Querier.prototype, {
+        prepare(tenants, request) {
+          const prepared = prepare.call(this, tenants, request);
+          const run = async (signal: AbortSignal) => {
+            const output = await prepared.run(signal);
+            const isFull = resultEntries(output.result).length === request.limit;
+            return isFull ? { ...output, warnings: [] } : output;
+          };
+          return { ...prepared, run };
+        },
+      });
+    },
   },
   "rules ignore warnings": {
     scenario: "store outage of pods",

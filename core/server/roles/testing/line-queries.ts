@@ -1,11 +1,14 @@
 /** Reads which lines a querier finds, through a log query or through a metric query. */
 
 import { labelValue } from "../../../lib/labels/labels.ts";
-import { assert, Unavailable } from "../../../model/errors.ts";
+import { assert } from "../../../model/errors.ts";
 import type { Tenant } from "../../../model/tenant.ts";
 import { msToNs } from "../../../model/time.ts";
-import { withoutNotes } from "../../../model/warnings.ts";
+import { NOOP_METER } from "../../../ports/meter.ts";
 import type { QueryRequest, QueryService } from "../../../ports/query-service.ts";
+import { Form } from "../../http/form.ts";
+import { DEFAULT_HTTP_SETTINGS } from "../../http/services.ts";
+import { createWarningCheck } from "../../http/warnings.ts";
 
 export interface LineQuery {
   readonly kind: "forward" | "backward" | "metric";
@@ -16,15 +19,26 @@ export interface LineQuery {
   readonly throughMs: number;
   readonly stepMs: number;
   readonly limit?: number | undefined;
+  /** The server's `frontend.strict_queries`. */
+  readonly strictQueries?: boolean;
 }
 
 /**
  * Returns the unique text of each line, as often as the line was returned or counted. Rejects if
- * the query fails or warns.
+ * the query fails for a client that sends no options, and that ignores warnings.
  */
 export async function queryLines(
   querier: Pick<QueryService, "prepare">,
-  { kind, tenant, query, fromMs, throughMs, stepMs, limit = 5000 }: LineQuery,
+  {
+    kind,
+    tenant,
+    query,
+    fromMs,
+    throughMs,
+    stepMs,
+    limit = 5000,
+    strictQueries = DEFAULT_HTTP_SETTINGS.strictQueries,
+  }: LineQuery,
 ): Promise<string[]> {
   // The windows tile the range, and are aligned so that a later query can reuse them.
   const countByLine = `sum by (id) (count_over_time(${query} | pattern "<id>;<_>" [${stepMs}ms]))`;
@@ -41,7 +55,9 @@ export async function queryLines(
   const { result, warnings } = await querier
     .prepare([tenant], request)
     .run(new AbortController().signal);
-  if (withoutNotes(warnings).length > 0) throw new Unavailable(warnings.join("; "));
+  createWarningCheck({ headers: new Headers() }, new Form(), { strictQueries, meter: NOOP_METER })(
+    warnings,
+  );
   if (result.kind === "streams")
     return result.streams.flatMap(({ entries }) =>
       entries.map(({ line }) => line.slice(0, line.indexOf(";") + 1)),
