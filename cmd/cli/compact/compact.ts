@@ -20,7 +20,7 @@ const SUBCOMMAND_SUMMARIES: Record<string, string> = {
   inspect: "show one chunk or index file",
   verify: "list what is missing, truncated, damaged or orphaned",
   rebuild: "rebuild the index from the chunks",
-  "accept-loss": "list what is lost for good, and let queries succeed without it",
+  "accept-loss": "let queries succeed without lost lines",
   backup: "make a consistent copy of a bucket that is in use",
   migrate: "copy a bucket, or convert its index",
   stats: "count lines, bytes, streams and label values by tenant and day",
