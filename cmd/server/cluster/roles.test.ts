@@ -23,7 +23,7 @@ function waitForText(url: string, pattern: RegExp) {
 /** Returns the number of lines per pattern, keyed by the pattern's first word. */
 async function patternCounts(url: string): Promise<Record<string, number>> {
   const body = await fetchText(
-    `${url}/loki/api/v1/patterns?query=${encodeURIComponent('{app=~".+"}')}&step=60`,
+    `${url}/loki/api/v1/patterns?query=${encodeURIComponent('{app=~".+"}')}&step=60&strict=false`,
   );
   const data: { pattern: string; samples: [number, number][] }[] = JSON.parse(body).data;
   return Object.fromEntries(

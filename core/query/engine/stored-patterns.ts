@@ -19,6 +19,7 @@ import { DETECTED_LEVEL, LEVEL_WORDS } from "../../model/levels.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { msToNs, nsToMs } from "../../model/time.ts";
+import { asNote } from "../../model/warnings.ts";
 import type { PatternRequest, PatternSeries, PatternSource } from "../../ports/patterns.ts";
 import type { LineEntry, QueryRequest, QueryService } from "../../ports/query-service.ts";
 
@@ -46,15 +47,21 @@ export function withStoredPatterns(
 ): PatternSource {
   return {
     async patterns(tenant, request, signal = new AbortController().signal) {
-      const detected = await source.patterns(tenant, request, signal);
+      const gaps: string[] = [];
+      const warn = (text: string) => void gaps.push(text);
+      const detected = await source.patterns(tenant, { ...request, warn }, signal);
       if (request.endMs < request.startMs) return detected;
       const service = request.policy ? querier.restrict(request.policy) : querier;
       const reader = new StepReader(request, { service, tenant, signal });
       try {
-        return await fillGaps(detected, reader, new SampleMiner(maxLineBytes));
+        const patterns = await fillGaps(detected, reader, new SampleMiner(maxLineBytes));
+        // The lines themselves have made up for the detectors that did not respond.
+        for (const text of gaps) request.warn?.(asNote(text));
+        return patterns;
       } catch (error) {
         // Query limits and store outages must not hide the patterns that are in memory.
         if (!(error instanceof BadRequest || error instanceof Unavailable)) throw error;
+        for (const text of gaps) request.warn?.(text);
         request.warn?.(`patterns of stored lines are missing: ${error.message}`);
         return detected;
       }
