@@ -142,7 +142,12 @@ test("while the bucket is unavailable from the start, queries fail unless they a
     const first = await queryApp(server, "fresh");
     assert.deepEqual([first.status, first.lines], [200, ["one"]]);
     const strict = await fetch(`${server.url}/loki/api/v1/query_range?query={app="fresh"}`);
-    assert.ok(strict.status >= 500, String(strict.status));
+    assert.equal(strict.status, 500);
+    // The time range that the error names does work.
+    const [, time] = /The time range after (\S+) still works/.exec(await strict.text())!;
+    const start = new Date(Date.parse(time!) + 1).toISOString();
+    const recent = await fetch(`${strict.url}&start=${start}`);
+    assert.match(await recent.text(), /"one"/);
     assert.match(first.warnings.join(), /the object store has been unreachable since 20.*Z: /);
     s3.fault = () => undefined;
     await until(
@@ -157,3 +162,18 @@ test("while the bucket is unavailable from the start, queries fail unless they a
   };
   await withMockS3Server(run, { fault: () => "silence" });
 });
+
+test("if the bucket fails after a flush, the newest lines are still returned", () =>
+  withMockS3Server(async (server, s3) => {
+    const minutesAgo = (minutes: number) => BigInt(Date.now() - 60_000 * minutes) * 1_000_000n;
+    await fetch(`${server.url}/loki/api/v1/labels`);
+    await pushLines(server.url, { app: "old" }, [[minutesAgo(20), "stored"]]);
+    await fetch(`${server.url}/flush`, { method: "POST" });
+    await until("the index is stored", async () =>
+      [...s3.buckets.get("logs")!.keys()].some((key) => key.startsWith("index/")),
+    );
+    s3.fault = () => failure(503, "SlowDown");
+    await pushLines(server.url, { app: "new" }, [[minutesAgo(5), "in memory"]]);
+    const url = `${server.url}/loki/api/v1/query_range?query=${encodeURIComponent('{app=~".+"}')}`;
+    assert.match(await (await fetch(`${url}&limit=1`)).text(), /"in memory"/);
+  }));

@@ -26,6 +26,9 @@ export function withoutNotes(warnings: readonly string[]): string[] {
 /** Ends the warning of a result that was cut at the series limit because the client asked for that. */
 export const PARTIAL_SERIES_SUFFIX = "returning partial results";
 
+/** Begins the note of a query that did not need the unreachable store. */
+export const COVERED_OUTAGE_PREFIX = "the ingesters have all lines of this time range";
+
 export const NO_SIZES_WARNING =
   "boltdb-shipper periods are not counted, because that index has no sizes; compact migrate --index tsdb adds them";
 

@@ -3,7 +3,7 @@
 import type { StoreBinding } from "../../ingest/ingester/store-binding.ts";
 import { Unavailable } from "../../model/errors.ts";
 import { addWarning } from "../../model/stats.ts";
-import { withoutNotes } from "../../model/warnings.ts";
+import { COVERED_OUTAGE_PREFIX, withoutNotes } from "../../model/warnings.ts";
 import type { LogSource, Select } from "../../ports/log-source.ts";
 
 const UNCHECKED = "the store has not confirmed its identity yet, so stored lines may be missing";
@@ -18,8 +18,12 @@ export function withStoreCheck(
     const hasResponded = await binding.checkIfCheap();
     const before = binding.mismatch;
     const result = await read();
-    // A result that would pass for complete waits for a slow check. In an outage it warns anyway.
-    const seemsComplete = withoutNotes(stats?.warnings ?? []).length === 0;
+    // A result that would pass for complete waits for a slow check. In an outage it either warns
+    // anyway, or does not depend on the store.
+    const { warnings = [] } = stats ?? {};
+    const seemsComplete =
+      withoutNotes(warnings).length === 0 &&
+      !warnings.some((text) => text.startsWith(COVERED_OUTAGE_PREFIX));
     if (seemsComplete && (!hasResponded || binding.isUnchecked)) {
       await checked;
       // The read has succeeded, so a check that failed before it may succeed now.

@@ -17,6 +17,7 @@ import { addWarning } from "../../../model/stats.ts";
 import { nsToMs } from "../../../model/time.ts";
 import {
   asNote,
+  COVERED_OUTAGE_PREFIX,
   NO_SIZES_WARNING,
   parseWarning,
   withAffectedRange,
@@ -212,10 +213,7 @@ export class Indexes {
     };
     const noteIfUnneeded = (error: Error): boolean => {
       if (!(error instanceof StoreUnreachable) || !files.isCovered(window.fromMs)) return false;
-      addWarning(
-        stats,
-        asNote(`the ingesters have all lines of this time range: ${error.message}`),
-      );
+      addWarning(stats, asNote(`${COVERED_OUTAGE_PREFIX}: ${error.message}`));
       return true;
     };
     const getUncoveredRange = () => ({

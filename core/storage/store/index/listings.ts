@@ -183,8 +183,25 @@ export class Listings {
     for (const uploads of this.#concurrentUploads) uploads.push(key);
     for (const folder of this.#cache.keys()) {
       const cached = key.startsWith(folder) && this.#cache.peek(folder);
-      if (cached) cached.listing = withFiles(folder, cached.listing, [key]);
+      if (!cached) continue;
+      this.#addNewFolders(folder, cached, key);
+      cached.listing = withFiles(folder, cached.listing, [key]);
     }
+  }
+
+  /**
+   * A subfolder that a listing lacks was empty at that time, so it has only the uploaded file. This
+   * keeps a new table readable if the store fails before a query has listed it.
+   */
+  #addNewFolders(folder: string, parent: Entry, key: string): void {
+    const slash = key.indexOf("/", folder.length);
+    if (slash < 0 || parent.listing.folders.includes(key.slice(folder.length, slash))) return;
+    const subfolder = key.slice(0, slash + 1);
+    if (this.#cache.peek(subfolder) !== undefined) return;
+    const entry = { ...parent, listing: { folders: [], keys: [] }, changedAfter: 0 };
+    this.#addNewFolders(subfolder, entry, key);
+    const listing = withFiles(subfolder, entry.listing, [key]);
+    this.#cache.set(subfolder, { ...entry, listing }, listingBytes(listing));
   }
 
   /**
