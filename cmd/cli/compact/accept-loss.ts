@@ -70,11 +70,13 @@ async function acceptLoss(rawArgs: readonly string[], signal: AbortSignal): Prom
     repeatable: REPEATABLE_CLIENT_FLAGS,
     environment: CLIENT_ENVIRONMENT,
   });
-  const hasBucket = ["store", "config.file"].some(flags.wasPassed);
+  const hasBucket = ["store", "data-dir", "config.file"].some(flags.wasPassed);
   // LOKI_ADDR does not count, because the server must be chosen on purpose.
   const hasServer = flags.wasPassed("addr");
   if (!hasBucket && !hasServer)
-    throw new UsageError("specify --store or --config.file for chunks, or --addr for a WAL");
+    throw new UsageError(
+      "specify --store, --data-dir or --config.file for chunks, or --addr for a WAL",
+    );
   const unsupported = ["dry-run", "since", "from", "to"].find(flags.wasPassed);
   if (hasServer && unsupported !== undefined)
     throw new UsageError(
