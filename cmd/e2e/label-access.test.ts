@@ -343,7 +343,7 @@ test("a restricted credential sees only the alerts of rules that stay within its
     { alert: "HiddenOperand", expr: `${own} + ${foreign}` },
     { alert: "HiddenTemplate", expr: own, annotations: { text: `{{ query \`${foreign}\` }}` } },
   ];
-  const body = JSON.stringify({ name: "group", interval: "1s", rules });
+  const body = JSON.stringify({ name: "group", interval: "1s", query_offset: "1ms", rules });
   const posted = await sendRequest(`${url}/loki/api/v1/rules/teams`, {
     method: "POST",
     headers: toHeaders(ROOT),

@@ -173,7 +173,9 @@ const ACCEPTED_TYPES: Readonly<Record<string, readonly ScalarType[]>> = {
 /** Keys whose defaults deliberately differ: to match 2.9.1, to fit in memory, or for speed. */
 const DIFFERENT_DEFAULTS: ReadonlySet<string> = new Set([
   "ingester.chunk_encoding",
+  "ingester.wal.flush_on_shutdown",
   "distributor.max_decompressed_size",
+  "limits_config.ruler_evaluation_delay_duration",
   "limits_config.discover_service_name",
   "limits_config.discover_log_levels",
 ]);

@@ -58,6 +58,7 @@ const OTHER_DEFAULTS = new Set([
   "distributor.max_decompressed_size", // Loki's 5 GB would exhaust most machines' memory.
   "limits_config.discover_service_name", // It would add a label that 2.9.1 does not.
   "limits_config.discover_log_levels",
+  "limits_config.ruler_evaluation_delay_duration", // Agents send a line seconds after its time.
 ]);
 
 test("defaults are those of the specification", () => {

@@ -128,6 +128,21 @@ test("a tenant's delay shifts the query time, and ruler.sample_lines applies unl
   );
 });
 
+test("by default, a rule whose range equals its interval sees lines that arrive seconds late", async () => {
+  const expr = 'sum by (id) (count_over_time({app="x"}[10s]))';
+  const harness = new RulerHarness().setRules({ alert: "A", expr });
+  await harness.start({ ruler: { evaluation_interval: "10s" }, hasDefaultDelay: true });
+  const lines = Array.from({ length: 30 }, (_, id) =>
+    lineAt(id + 0.5, { app: "x", id: `${id}` }, "a"),
+  );
+  for (let id = 0; id < lines.length; id++) {
+    await harness.advanceTo(id + 8.5);
+    harness.setLines(lines.slice(0, id + 1));
+  }
+  await harness.advanceTo(60);
+  assert.equal(new Set(harness.alerts().map(({ labels }) => labels["id"])).size, lines.length);
+});
+
 test("a new rule waits its full `for` duration regardless of earlier data", async () => {
   const harness = new RulerHarness();
   await harness.start({ ruler: { for_grace_period: "1s" } });

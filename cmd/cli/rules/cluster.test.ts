@@ -123,7 +123,7 @@ async function runScenario(hook: Webhook, startMember: StartMember): Promise<voi
     ];
     const response = await fetch(`${gateway.url}/api/prom/rules/shop`, {
       method: "POST",
-      body: JSON.stringify({ name, rules }),
+      body: JSON.stringify({ name, query_offset: "1ms", rules }),
     });
     assert.equal(response.status, 202, await response.text());
   }

@@ -56,7 +56,7 @@ interface TestEnvironment {
 
 async function runScenario(environment: TestEnvironment): Promise<void> {
   const { cwd, hook, alertmanager, prometheus } = environment;
-  const flags = [`-config.file=${writeConfig(environment)}`];
+  const flags = [`-config.file=${writeConfig(environment)}`, "-ruler.evaluation-delay-duration=0s"];
   const amtool = (...args: string[]) =>
     run("amtool", [`--alertmanager.url=${alertmanager}`, "--no-version-check", ...args]);
   const alerts = () => getJson<ApiAlert[]>(`${alertmanager}/api/v2/alerts`);

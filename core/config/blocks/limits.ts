@@ -68,7 +68,7 @@ const BASE_LIMITS: readonly KeyDefinition[] = [
     ignored: "it applies only to index types older than TSDB; see max_query_series",
   }),
   setting("ruler_evaluation_delay_duration", "span", {
-    default: "0s",
+    default: "10s",
     flag: "ruler.evaluation-delay-duration",
     description: "Evaluates rules this far in the past, for lines that arrive late",
     removedInLoki3: true,

@@ -19,6 +19,8 @@ const RULES = [
   { alert: "all", expr: `absent_over_time({app="sim"}[${RANGES_MS["all"]}ms])` },
 ];
 const RULE_FILE = JSON.stringify({ groups: [{ name: "sim", interval: "5s", rules: RULES }] });
+/** The default of `ruler_evaluation_delay_duration`. */
+const DELAY_MS = 10_000;
 const WEBHOOK_URL = "http://webhook.test/";
 
 export function createRuleSettings(
@@ -64,7 +66,9 @@ export class RuleCheck {
       const sent = this.#pushes.filter(
         ({ timeMs }) => timeMs > atMs - RANGES_MS[rule]! && timeMs <= atMs,
       );
-      const min = countLines(sent.filter((push) => push.acknowledgedMs < atMs - maxSkewMs));
+      const min = countLines(
+        sent.filter((push) => push.acknowledgedMs < atMs + DELAY_MS - maxSkewMs),
+      );
       const max = countLines(sent);
       if (min > 0) this.checkedResults++;
       if (count < min || count > max)
@@ -82,7 +86,7 @@ export class RuleCheck {
         const post = { ...endpoint, ...request, at: 0, status: 200 };
         if (endpoint.url === WEBHOOK_URL) {
           for (const { labels, startsAt } of decodeAlerts(post))
-            check(labels["alertname"]!, startsAt, 0);
+            check(labels["alertname"]!, startsAt - DELAY_MS / 1000, 0);
         } else {
           for (const { labels, at, value } of decodeSamples(post))
             if (labels["__name__"]! in RANGES_MS)
