@@ -24,6 +24,13 @@ const TENANT = "t-wrong";
 const VALID_FILE = "groups:\n- name: good\n  rules:\n  - alert: Good\n    expr: vector(1) > 0\n";
 
 for (const recorded of loadRecording<RecordedCase[]>("wrong-files")) {
+  // Loki silently ignores a second document, and lokits deliberately reads it.
+  if (recorded.name === "two documents with a group each") {
+    recorded.groups_at_work.push("wrong.yaml;second");
+    Object.assign(recorded.loki_api, {
+      body: `${recorded.loki_api.body}    - name: second\n      rules: []\n`,
+    });
+  }
   test(`loading matches Loki for a file with ${recorded.name}`, async () => {
     const harness = new RulerHarness();
     harness.files.set(`${TENANT}/good.yaml`, VALID_FILE);

@@ -54,6 +54,35 @@ export function readRuleFile(text: string, { mayNameNamespace = false } = {}): R
   };
 }
 
+/** Parses a server's rule file, with the groups of all its YAML documents. */
+export function readRuleDocuments(text: string): ParsedRules {
+  const lines = text.split("\n");
+  let { groups, problems, secondDocument } = readRuleFile(text);
+  while (secondDocument !== undefined && problems.length === 0) {
+    // Emptying the earlier lines keeps the numbers of the others.
+    const file = readRuleFile(lines.fill("", 0, secondDocument.line - 1).join("\n"));
+    const repeated = file.groups.filter(({ name }) => groups.some((group) => group.name === name));
+    problems = [
+      ...file.problems,
+      ...repeated.map(
+        (group): RuleProblem => ({
+          ...file.positions.get(group)!,
+          kind: "rule",
+          text: describeRepeated(group),
+        }),
+      ),
+    ];
+    groups = [...groups, ...file.groups];
+    if (file.secondDocument?.line === secondDocument.line) break;
+    secondDocument = file.secondDocument;
+  }
+  return { groups, problems };
+}
+
+function describeRepeated({ name }: RuleGroup): string {
+  return `groupname: ${quote(name)} is repeated in the same file`;
+}
+
 /** Enough for some 3,000 rules with labels and annotations. */
 const POSTED_LIMITS = { maxTokens: 200_000, maxAliasedChars: 1 << 20 };
 
@@ -97,11 +126,7 @@ export class GroupReader {
     return this.#yaml.list(list, "[]rulefmt.RuleGroup").map((node, index) => {
       const group = this.readGroup(node, index);
       if (names.has(group.name)) {
-        this.#yaml.report(
-          node,
-          `groupname: ${quote(group.name)} is repeated in the same file`,
-          "rule",
-        );
+        this.#yaml.report(node, describeRepeated(group), "rule");
       }
       names.add(group.name);
       return group;

@@ -13,7 +13,7 @@ import type { RuleFiles } from "../../ports/rules.ts";
 import { ServerError } from "../../ports/rules.ts";
 import { publicErrorMessage } from "../error-message.ts";
 import type { RuleProblem, StoredGroup } from "../rules/group.ts";
-import { formatProblems, readRuleFile } from "../rules/parse.ts";
+import { formatProblems, readRuleDocuments } from "../rules/parse.ts";
 import { printGroupLists } from "../rules/print.ts";
 import { mergeRules, namespaceNotFound, type RuleStore, type StoredRules } from "./store.ts";
 
@@ -121,7 +121,7 @@ export class FolderRuleStore implements RuleStore {
       const text = decodeTextFile(path, bytes);
       const cached = this.#cache.get(path);
       if (cached?.text === text) return cached.rules;
-      const { groups, problems } = readRuleFile(text);
+      const { groups, problems } = readRuleDocuments(text);
       if (problems.length > 0) return failure(formatProblems(problems, path), problems[0]);
       const rules = {
         groups: groups.map((group) => ({ ...group, tenant, namespace })),
