@@ -2,7 +2,8 @@
  * Sends queued batches to one server, one at a time. Temporary failures are retried with jittered
  * exponential backoff; after a permanent failure the batch is dropped and counted. A batch that the
  * server keeps refusing while other streams or tenants are waiting is deferred (set aside on disk
- * and retried separately). A batch that gets 413 is split in half.
+ * and retried separately). A batch that gets 413 is split in half, and a line that is too long
+ * is sent again in pieces.
  */
 
 import { backoffMs } from "../lib/concurrency/backoff.ts";
@@ -16,7 +17,7 @@ import { DeferredRetry, type LimitScope, type Outcome } from "./deferred-batches
 import { withExternalLabels } from "./external-labels.ts";
 import type { Queue } from "./queue.ts";
 import type { QueueRecord } from "./queue-record.ts";
-import { decodeStreams, halveBatch, subBatch } from "./split-batch.ts";
+import { decodeStreams, halveBatch, splitLongLines, subBatch } from "./split-batch.ts";
 
 /** The result of one push. The status is -1 if there was no response. */
 export interface PushResult {
@@ -68,6 +69,8 @@ const DEFAULT_ATTEMPTS = 10;
 /** Deferring writes to disk, so a batch is retried in place after its first refusal. */
 const TRIES_BEFORE_DEFERRING = 2;
 const SPACE_POLL_MS = 100;
+/** If a server refuses a request this small as too large, shorter pieces would not help. */
+const MIN_SPLIT_BYTES = 1024;
 
 const NO_RESPONSE = -1;
 
@@ -188,6 +191,11 @@ export class Sender {
       if (status >= 200 && status < 300) return "sent";
       if (status === 413 && batch.entries > 1) return await this.#sendHalves(batch, attempt);
       const fields = { host, status, tenant, error: text };
+      const pieces = splitRejectedLines(batch, status, text);
+      if (pieces !== undefined) {
+        logger.log("warn", "lines are too long for the server and are sent in pieces", fields);
+        return await this.#deliverOrDefer(pieces, attempt);
+      }
       const isMisconfigured = MISCONFIGURED_STATUSES.has(status);
       const isExhausted =
         attempts >= DEFAULT_ATTEMPTS && config.http["backoff_config.max_retries"] === undefined;
@@ -344,4 +352,14 @@ function findScope(status: number, text: string, isExhausted: boolean): LimitSco
     return /ingestion rate limit/i.test(text) ? "tenant-limited" : "stream-limited";
   const isRefused = MISCONFIGURED_STATUSES.has(status) || (status >= 500 && isExhausted);
   return isRefused ? "tenant-limited" : undefined;
+}
+
+/** Returns the pieces of the lines that were refused for their length. The server has kept the others. */
+function splitRejectedLines(batch: Batch, status: number, text: string): Batch | undefined {
+  if (status === 413) {
+    const bytes = decodeStreams(batch)[0]!.entries[0]!.length;
+    return bytes > MIN_SPLIT_BYTES ? splitLongLines(batch, Math.ceil(bytes / 2)) : undefined;
+  }
+  const limit = status === 400 ? Number(/max entry size '(\d+)' bytes/i.exec(text)?.[1]) : 0;
+  return limit > 0 ? splitLongLines(batch, limit) : undefined;
 }

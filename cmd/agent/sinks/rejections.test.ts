@@ -56,6 +56,22 @@ test("a batch that gets 413 is split, and only a line that is too large by itsel
     assert.equal(messages.filter((text) => text.startsWith("final error")).length, 1);
   }));
 
+for (const status of [400, 413]) {
+  test(`a line that gets ${status} for its length is sent in pieces`, () =>
+    withHarness(async ({ logPath, runAgentOnce, server }) => {
+      const long = "é".repeat(2500);
+      writeFileSync(logPath, `${long}\n${long}\n`);
+      server.respond = (_, lines) =>
+        lines.some(({ line }) => Buffer.byteLength(line) > 2001)
+          ? response(status, "Max entry size '2001' bytes exceeded for stream")
+          : response(204);
+      await runAgentOnce();
+      assert.equal(server.received().join(""), long + long);
+      const entries = server.lines.map(({ time, line }) => `${time} ${line}`);
+      assert.equal(new Set(entries).size, entries.length);
+    }));
+}
+
 for (const status of [401, 429, 503]) {
   test(`a -once run gives up on status ${status}, and the next run delivers the lines`, () =>
     withHarness(async ({ folder, runAgentOnce, expectLines, server }) => {
