@@ -38,15 +38,13 @@ export class DockerApi {
 
   /** Fetches a JSON array, such as the containers at `/containers/json`. */
   async list<T>(path: string, signal: AbortSignal): Promise<T[]> {
-    const items = await json(await this.open(path, withTimeout(signal)));
+    const items = await this.get(path, signal);
     if (!Array.isArray(items)) throw new Error(`the response to ${path} is not a list`);
     return items as T[];
   }
 
-  /** Whether the response is non-empty. This shows whether a container has new log lines. */
-  async hasBody(path: string, signal: AbortSignal): Promise<boolean> {
-    const body = await text(await this.open(path, withTimeout(signal)));
-    return body !== "";
+  async get<T>(path: string, signal: AbortSignal): Promise<T> {
+    return (await json(await this.open(path, withTimeout(signal)))) as T;
   }
 
   /** Sends a GET request and returns the response stream. Rejects unless the status is 200. */
@@ -85,6 +83,6 @@ function readErrorText(body: string): string {
   }
 }
 
-function withTimeout(signal: AbortSignal): AbortSignal {
+export function withTimeout(signal: AbortSignal): AbortSignal {
   return AbortSignal.any([signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)]);
 }

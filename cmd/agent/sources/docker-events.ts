@@ -24,10 +24,13 @@ export class DockerEvents {
   }
 
   /** Failures are not reported: without events, the regular refreshes still find containers. */
-  run(api: DockerApi, signal: AbortSignal): Promise<void> {
+  run(getApi: () => DockerApi, signal: AbortSignal): Promise<void> {
     const follow = async () => {
       try {
-        const response = await api.open(`/events?filters=${encodeURIComponent(FILTERS)}`, signal);
+        const response = await getApi().open(
+          `/events?filters=${encodeURIComponent(FILTERS)}`,
+          signal,
+        );
         this.#isConnected = true;
         this.#changed.abort();
         let previousEnd = "";

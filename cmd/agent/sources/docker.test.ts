@@ -62,7 +62,8 @@ class FakeDaemon {
     }
     // Any other path is `/containers/<id>/logs`.
     const container = this.containers.get(pathname.split("/")[2]!);
-    if (container === undefined) return response.writeHead(404).end();
+    if (container === undefined || !pathname.endsWith("/logs"))
+      return response.writeHead(404).end();
     const { frames, State, followers } = container;
     const since = BigInt(searchParams.get("since")!.replace(".", ""));
     response.flushHeaders();

@@ -25,15 +25,25 @@ import {
   type Network,
 } from "../../../core/agent/sources/docker-labels.ts";
 import { type DockerLine, DockerLogs } from "../../../core/agent/sources/docker-logs.ts";
+import { SkipDetector } from "../../../core/agent/sources/docker-skips.ts";
 import type { TargetStatus } from "../../../core/agent/status-pages.ts";
 import { relabelEntry } from "../../../core/agent/target.ts";
 import type { Item } from "../../../core/config/value.ts";
+import { Corrupt } from "../../../core/model/errors.ts";
+import { ContainerLog, type LogResponse } from "./container-log.ts";
 import { DockerApi, DockerNotFoundError } from "./docker-api.ts";
 import { DockerEvents } from "./docker-events.ts";
 import { errorMessage, type JobSourceDeps, runWithBackoff, type Source } from "./source.ts";
 
 interface ContainerState {
   readonly id: string;
+  readonly log: ContainerLog;
+  /** Docker cannot follow a damaged log reliably, so it is read at every refresh. */
+  isDamaged?: boolean;
+  /** Set while the cursor is one that the last run saved. */
+  isResumed: boolean;
+  /** The size at which the log is rotated. It is looked up once the container has written much. */
+  fileBytes?: number;
   /** The container's labels before relabelling. */
   discovered: ReadonlyMap<string, string>;
   /** The labels for stdout and stderr. A stream that relabelling drops has none. */
@@ -47,10 +57,22 @@ interface ContainerState {
   lastError: string;
 }
 
+/** How a response ended. */
+interface LogReading {
+  /** The output without a final newline. */
+  readonly unfinished: readonly DockerLine[];
+  readonly latestNs: bigint;
+}
+
+/** A followed log has its rotation looked up after this many bytes. */
+const BUSY_LOG_BYTES = 32 << 10;
+/** A request makes the daemon scan the log, so it is not repeated at once. */
+const REOPEN_MS = 500;
+
 export class DockerSource implements Source {
   readonly #deps: JobSourceDeps;
   readonly #settings: Item;
-  readonly #api: DockerApi;
+  #openedApi: DockerApi | undefined;
   readonly #events: DockerEvents;
   readonly #containers = new Map<string, ContainerState>();
   readonly #startSeconds: number;
@@ -63,9 +85,14 @@ export class DockerSource implements Source {
   constructor(settings: Item, deps: JobSourceDeps) {
     this.#deps = deps;
     this.#settings = settings;
-    this.#api = new DockerApi(settings);
+    // An invalid address stops an agent, but not the server around a collector.
+    if (deps.job.collector === undefined) this.#openedApi = new DockerApi(settings);
     this.#events = new DockerEvents(deps);
     this.#startSeconds = Math.floor(deps.clock.nowMs() / 1000);
+  }
+
+  get #api(): DockerApi {
+    return (this.#openedApi ??= new DockerApi(this.#settings));
   }
 
   async run(signal: AbortSignal): Promise<void> {
@@ -83,7 +110,7 @@ export class DockerSource implements Source {
         await this.#events.waitForChange(refreshMs, signal);
       }
     };
-    const events = job.collector && this.#events.run(this.#api, signal);
+    const events = job.collector && this.#events.run(() => this.#api, signal);
     await runWithBackoff(work, this.#deps, { signal, onError });
     await Promise.all([events, ...[...this.#containers.values()].map(({ reading }) => reading)]);
   }
@@ -151,7 +178,7 @@ export class DockerSource implements Source {
       // An exited container may have run again since the last refresh, so probe it for new lines.
       const seemsFullyRead = hasEnded && !state.mayHaveUnreadLines && !state.reading;
       if (seemsFullyRead && !(await this.#hasRunAgain(state, signal))) continue;
-      state.reading ??= this.#read(state, signal).then(() => {
+      state.reading ??= this.#read(state, hasEnded, signal).then(() => {
         state.reading = undefined;
         this.#events.requestRefresh();
         state.mayHaveUnreadLines = !hasEnded || state.lastError !== "";
@@ -186,20 +213,17 @@ export class DockerSource implements Source {
     }
   }
 
-  /**
-   * Checks whether a container has unread lines or has been deleted. `tail=1` saves the daemon from
-   * scanning the whole log.
-   */
+  /** Checks whether a container has unread lines or has been deleted. */
   async #probe(
-    { id, cursor }: ContainerState,
+    { log, cursor }: ContainerState,
     signal: AbortSignal,
   ): Promise<"has-unread-lines" | "fully-read" | "deleted" | undefined> {
     // If nothing has been read yet, only lines since the agent's start count.
-    const path = logsPath(id, findEndNs(cursor) || BigInt(this.#startSeconds) * SECOND_NS);
+    const sinceNs = findEndNs(cursor) || BigInt(this.#startSeconds) * SECOND_NS;
     try {
-      return (await this.#api.hasBody(`${path}&tail=1`, signal))
-        ? "has-unread-lines"
-        : "fully-read";
+      return (await log.findLastNs(sinceNs, signal)) === undefined
+        ? "fully-read"
+        : "has-unread-lines";
     } catch (error) {
       // Any other failure is retried at the next refresh.
       return error instanceof DockerNotFoundError ? "deleted" : undefined;
@@ -221,9 +245,11 @@ export class DockerSource implements Source {
       saved !== undefined || Created >= this.#startSeconds || isOneShot || collector !== undefined;
     const state = {
       id,
+      log: new ContainerLog(this.#api, id),
       discovered: new Map(),
       labels: {},
       cursor,
+      isResumed: saved !== undefined,
       mayHaveUnreadLines,
       reading: undefined,
       lastError: "",
@@ -232,45 +258,155 @@ export class DockerSource implements Source {
     return state;
   }
 
-  async #read(state: ContainerState, signal: AbortSignal): Promise<void> {
-    const { processor, job, logger, isOneShot } = this.#deps;
-    const { id, cursor } = state;
-    const isUnread = createUnreadFilter(cursor);
-    const logs = new DockerLogs();
-    const processLines = (lines: Iterable<DockerLine>) => {
-      try {
-        for (const line of lines)
-          if (isUnread(line)) this.#processLine(state, line, logs.unfinishedNs);
-      } finally {
-        processor.recordPosition(`cursor-${id}`, toPosition(state.cursor));
-      }
-    };
+  async #read(state: ContainerState, hasEnded: boolean, signal: AbortSignal): Promise<void> {
+    const { processor, clock, isOneShot } = this.#deps;
     try {
-      const chunks = await this.#api.open(
-        `${logsPath(id, cursor.sinceNs)}&follow=${isOneShot ? 0 : 1}`,
-        signal,
-      );
-      state.lastError = "";
-      for await (const chunk of chunks) {
-        processLines(logs.add(chunk as Uint8Array));
-        await processor.waitForCapacity(job, signal);
+      let last: LogReading | undefined;
+      for (;;) {
+        last = await this.#readExisting(state, signal);
+        if (state.isDamaged) break;
+        const skips = new SkipDetector(clock.now());
+        const request = { sinceNs: state.cursor.sinceNs, follows: !isOneShot };
+        const response = await state.log.open(request, signal);
+        state.lastError = "";
+        last = await this.#readResponse(state, response, signal, { skips });
+        if (last !== undefined) break;
+        await clock.sleep(REOPEN_MS, signal);
       }
-      if (signal.aborted) return;
-      processLines(logs.end());
+      state.lastError = "";
+      if (signal.aborted || (state.isDamaged && !hasEnded)) return;
+      for (const line of last?.unfinished ?? []) this.#processLine(state, line);
       // No line is under way any more. Reading the end again would join a terminal's unfinished
       // line to the first one of the next run.
       state.cursor = cursorAt(findEndNs(state.cursor));
-      processor.recordPosition(`cursor-${id}`, toPosition(state.cursor));
+      processor.recordPosition(`cursor-${state.id}`, toPosition(state.cursor));
     } catch (error) {
       if (signal.aborted || state.lastError === errorMessage(error)) return;
       state.lastError = errorMessage(error);
-      logger.log("error", "failed to read container logs", {
-        job: job.name,
-        container: id,
-        name: state.discovered.get("__meta_docker_container_name")?.slice(1),
-        error: state.lastError,
-      });
+      this.#report(state, "error", "failed to read container logs", state.lastError);
     }
+  }
+
+  /**
+   * Reads the lines that the log has now, and checks that the last one came. Docker reports neither
+   * damage, at which it stops, nor the deletion of lines.
+   */
+  async #readExisting(state: ContainerState, signal: AbortSignal): Promise<LogReading | undefined> {
+    const { log } = state;
+    const lastNs = await log.findLastNs(findEndNs(state.cursor), signal);
+    state.isResumed &&= lastNs !== undefined;
+    if (lastNs === undefined) return undefined;
+    await this.#readUpToPowerCut(state, signal);
+    for (let previousEndNs: bigint | undefined; ; ) {
+      const { sinceNs } = state.cursor;
+      const endNs = findEndNs(state.cursor);
+      const response = state.isDamaged
+        ? await log.openBehindDamage({ sinceNs, readNs: endNs - 1n }, signal)
+        : await log.open({ sinceNs }, signal);
+      const { firstNs = 0n } = response ?? {};
+      // The response must begin with lines that were read, if the cursor has any.
+      if (endNs > sinceNs && firstNs >= endNs) {
+        if (!state.isDamaged && (await log.hidesLinesSince(sinceNs, signal))) {
+          response?.close();
+          this.#markDamaged(state, state.cursor);
+          continue;
+        }
+        const [from, to] = [endNs, firstNs].map((ns) =>
+          new Date(Number(ns / 1_000_000n)).toISOString(),
+        );
+        const cause = `Docker no longer has its log from ${from} to ${to}; raise the log options max-size and max-file`;
+        this.#report(state, "warn", "lines of a container may be lost", cause);
+      }
+      const reading =
+        response && (await this.#readResponse(state, response, signal).catch(ignoreCorrupt));
+      if (signal.aborted || (reading?.latestNs ?? 0n) >= lastNs) return reading;
+      if (findEndNs(state.cursor) === previousEndNs)
+        throw new Error("its log is damaged, and Docker returns no further lines");
+      previousEndNs = findEndNs(state.cursor);
+      this.#markDamaged(state, cursorAt(previousEndNs));
+    }
+  }
+
+  /**
+   * A power cut leaves damage just before the lines of a container's next start. Some daemons skip
+   * an unknown number of those lines without a sign, so that place is checked once after a downtime.
+   */
+  async #readUpToPowerCut(state: ContainerState, signal: AbortSignal): Promise<void> {
+    const { log, cursor, isResumed } = state;
+    const startNs = isResumed ? await log.findJsonStartNs(signal) : undefined;
+    if (
+      startNs !== undefined &&
+      startNs >= findEndNs(cursor) &&
+      (await log.hidesLinesSince(startNs, signal))
+    ) {
+      // The lines up to that start may lie behind older damage.
+      const { sinceNs } = cursor;
+      const response = (await log.hidesLinesSince(sinceNs, signal))
+        ? await log.openBehindDamage({ sinceNs, readNs: 0n }, signal)
+        : await log.open({ sinceNs }, signal);
+      if (response)
+        await this.#readResponse(state, response, signal, { untilNs: startNs }).catch(
+          ignoreCorrupt,
+        );
+      this.#markDamaged(state, cursorAt(startNs));
+    }
+    state.isResumed = false;
+  }
+
+  #markDamaged(state: ContainerState, behindDamage: DockerCursor): void {
+    const cause = "the line at the damage may be lost; recreate the container to get a new log";
+    this.#report(state, "warn", "a container's log is damaged, as by a power cut", cause);
+    state.isDamaged = true;
+    state.cursor = behindDamage;
+  }
+
+  /** Returns undefined if it stopped at `untilNs`, or at a place where Docker may have skipped lines. */
+  async #readResponse(
+    state: ContainerState,
+    response: LogResponse,
+    signal: AbortSignal,
+    { skips, untilNs }: { skips?: SkipDetector; untilNs?: bigint } = {},
+  ): Promise<LogReading | undefined> {
+    const { processor, job, clock } = this.#deps;
+    const isUnread = createUnreadFilter(state.cursor);
+    const logs = new DockerLogs(response);
+    let bytes = 0;
+    try {
+      for await (const chunk of response.chunks) {
+        if (chunk.length === 0) continue;
+        bytes += chunk.length;
+        if (skips && bytes > BUSY_LOG_BYTES)
+          state.fileBytes ??= await state.log.findFileBytes(signal);
+        const { fileBytes = Infinity } = state;
+        const nowNs = clock.now();
+        try {
+          for (const line of logs.add(chunk)) {
+            if (skips?.mayFollowSkip(logs.latestNs, line.text.length, nowNs, fileBytes))
+              return undefined;
+            if (untilNs !== undefined && (line.time ?? 0n) >= untilNs) return undefined;
+            if (isUnread(line)) this.#processLine(state, line, logs.unfinishedNs);
+          }
+        } finally {
+          processor.recordPosition(`cursor-${state.id}`, toPosition(state.cursor));
+        }
+        await processor.waitForCapacity(job, signal);
+      }
+    } finally {
+      response.close();
+    }
+    const unfinished = [...logs.end()].filter(isUnread);
+    return { unfinished, latestNs: logs.latestNs };
+  }
+
+  #report(
+    { id, discovered }: ContainerState,
+    level: "warn" | "error",
+    message: string,
+    error: string,
+  ): void {
+    const { logger, job } = this.#deps;
+    const name = discovered.get("__meta_docker_container_name")?.slice(1);
+    logger.log(level, message, { job: job.name, container: id, name, error });
   }
 
   #processLine(
@@ -300,7 +436,8 @@ export class DockerSource implements Source {
   }
 }
 
-function logsPath(id: string, unreadFromNs: bigint): string {
-  const timestamp = `${unreadFromNs / SECOND_NS}.${String(unreadFromNs % SECOND_NS).padStart(9, "0")}`;
-  return `/containers/${encodeURIComponent(id)}/logs?stdout=1&stderr=1&timestamps=1&since=${timestamp}`;
+/** Some daemons end a response with an error where the log is damaged. */
+function ignoreCorrupt(error: unknown): undefined {
+  if (error instanceof Corrupt) return undefined;
+  throw error;
 }

@@ -1,7 +1,7 @@
 /** Tests the journal source against a temporary journal written by systemd-journal-remote. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { skipWithout, withHarness } from "../testing/harness.ts";
@@ -20,15 +20,18 @@ function appendJournalEntry(
   unit: string,
   message: string,
   boot = "ab",
+  machine = "",
 ): void {
   // The export format's binary form allows newlines: the name, a 64-bit length and then the value.
   const size = Buffer.alloc(8);
   size.writeUInt32LE(Buffer.byteLength(message));
   const fields = `__REALTIME_TIMESTAMP=${START_US + 1e6 * offsetSeconds}\n__MONOTONIC_TIMESTAMP=${1e12 + 1e6 * offsetSeconds}
-_BOOT_ID=${boot.repeat(16)}\nPRIORITY=3\n_SYSTEMD_UNIT=${unit}\nMESSAGE\n`;
+_BOOT_ID=${boot.repeat(16)}\n${machine && `_MACHINE_ID=${machine.repeat(16)}\n`}PRIORITY=3\n_SYSTEMD_UNIT=${unit}\nMESSAGE\n`;
   const file = join(folder, "export");
   writeFileSync(file, Buffer.concat([Buffer.from(fields), size, Buffer.from(`${message}\n\n`)]));
-  execFileSync(JOURNAL_REMOTE_PATH, [`--output=${folder}/own.journal`, file], { stdio: "pipe" });
+  execFileSync(JOURNAL_REMOTE_PATH, [`--output=${folder}/own${machine}.journal`, file], {
+    stdio: "pipe",
+  });
 }
 
 test("matching entries within max_age are sent once, even across a restart", { skip }, () =>
@@ -100,5 +103,48 @@ test("equal entries of one microsecond get distinct times, even across a restart
       server.lines.map(({ time }) => time - 1000n * BigInt(START_US)),
       [0n, 1n, 2n],
     );
+  }),
+);
+
+test(
+  "a machine whose entries arrive after later ones of another is read, also after a restart",
+  { skip },
+  () =>
+    withHarness(async ({ folder, withAgent, expectLines }) => {
+      const source = `journal: {path: ${folder}, matches: _SYSTEMD_UNIT=a + _SYSTEMD_UNIT=b, labels: {job: j}}`;
+      const written: string[] = [];
+      const write = (machine: string, second: number) => {
+        appendJournalEntry(folder, second, "a", `${machine} ${second}`, machine, machine);
+        appendJournalEntry(folder, second, "other", "not wanted", machine, machine);
+        written.push(`${machine} ${second}`);
+        return () => expectLines(...written);
+      };
+      await withAgent(write("aa", -10), { source });
+      write("aa", -9);
+      await withAgent(
+        async () => {
+          await expectLines(...written);
+          await write("bb", -30)();
+          await write("aa", -8)();
+          await write("bb", -29)();
+        },
+        { source },
+      );
+      write("aa", -7);
+      write("cc", -40);
+      await withAgent(write("bb", -28), { source });
+    }),
+);
+
+test("entries that were deleted before they were read are reported", { skip }, () =>
+  withHarness(async ({ folder, runAgentOnce, expectLines }) => {
+    const source = `journal: {path: ${folder}, labels: {job: j}}`;
+    appendJournalEntry(folder, -3, "a", "read");
+    assert.deepEqual([await runAgentOnce({ source }), await runAgentOnce({ source })], [[], []]);
+    appendJournalEntry(folder, -2, "a", "deleted");
+    rmSync(join(folder, "own.journal"));
+    appendJournalEntry(folder, -1, "a", "kept");
+    assert.match((await runAgentOnce({ source })).join(), /entries of the journal may be lost/);
+    await expectLines("read", "kept");
   }),
 );

@@ -8,7 +8,7 @@
  *   payload     a timestamp, a space and the text
  *
  * Docker splits lines at 16 KiB. Every part starts with a timestamp, and only the last ends with a
- * newline.
+ * newline. Docker gives all parts one timestamp. Podman makes a part of each write, with its own.
  */
 
 import { rawText } from "../../lib/bytes/raw-text.ts";
@@ -34,8 +34,14 @@ const PART_BYTES = 16 << 10;
 /** No engine splits a line this early. */
 const MIN_PART_BYTES = 1 << 10;
 const MAX_TIMESTAMP_BYTES = 36;
+/** A part of 16 KiB may be longer in a response, where invalid bytes have become U+FFFD. */
+const MAX_PLAIN_PART_BYTES = 4 * PART_BYTES;
+const TIMESTAMP = /\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{9}(?:Z|[+-]\d\d:\d\d) /g;
 /** Longer lines are split. */
 const MAX_LINE_BYTES = 4 << 20;
+
+/** It gives one character for each byte. */
+const LATIN1 = new TextDecoder("latin1");
 
 export class DockerLogs {
   readonly #buffer = new ReadBuffer();
@@ -49,6 +55,13 @@ export class DockerLogs {
    * digit.
    */
   #hasFrames: boolean | undefined;
+  readonly #isPodman: boolean;
+  /** The latest timestamp of any part so far. */
+  latestNs = 0n;
+
+  constructor({ isPodman = false } = {}) {
+    this.#isPodman = isPodman;
+  }
 
   /**
    * Consumes a chunk and yields the lines that it completes. Throws Corrupt for an invalid stream.
@@ -95,21 +108,40 @@ export class DockerLogs {
 
   #readPlain(): Uint8Array | undefined {
     const { bytes } = this.#buffer;
-    const textStart = bytes.subarray(0, MAX_TIMESTAMP_BYTES).indexOf(SPACE) + 1;
-    const maxPartEnd = textStart + PART_BYTES;
-    const newline = bytes.subarray(0, maxPartEnd).indexOf(NEWLINE);
-    if (newline >= 0) return this.#buffer.take(newline + 1);
-    return bytes.length >= maxPartEnd ? this.#buffer.take(maxPartEnd) : undefined;
+    const window = bytes.subarray(0, MAX_PLAIN_PART_BYTES);
+    const lineEnd = window.indexOf(NEWLINE) + 1;
+    const size = lineEnd || window.length;
+    const nextPart =
+      this.#isPodman || size > PART_BYTES ? this.#findNextPart(window.subarray(0, size)) : 0;
+    const end = nextPart || lineEnd || (size === MAX_PLAIN_PART_BYTES ? size : 0);
+    return end > 0 ? this.#buffer.take(end) : undefined;
+  }
+
+  /**
+   * Returns the offset of the second part of a terminal's line, or 0. A time that the program itself
+   * wrote is earlier than that of the line, or else differs from it.
+   */
+  #findNextPart(line: Uint8Array): number {
+    const [first, ...others] = LATIN1.decode(line).matchAll(TIMESTAMP);
+    if (first === undefined) return 0;
+    const isOfEngine = (text: string) => text === first[0] || (this.#isPodman && text > first[0]);
+    return others.find(([text]) => isOfEngine(text))?.index ?? 0;
   }
 
   *#appendPart(stream: DockerLine["stream"], part: Uint8Array): Generator<DockerLine> {
     const space = part.subarray(0, MAX_TIMESTAMP_BYTES).indexOf(SPACE);
     const time = space < 0 ? undefined : parseRfc3339(rawText(part.subarray(0, space)));
     const bytes = time === undefined ? part : part.subarray(space + 1);
+    if (time !== undefined && time > this.latestNs) this.latestNs = time;
     const isLast = bytes.at(-1) === NEWLINE;
     const earlier = this.#partials.get(stream);
     // A short part of another time is the final output of the container's previous run.
-    if (earlier !== undefined && earlier.time !== time && earlier.text.size < MIN_PART_BYTES) {
+    if (
+      !this.#isPodman &&
+      earlier !== undefined &&
+      earlier.time !== time &&
+      earlier.text.size < MIN_PART_BYTES
+    ) {
       this.#partials.delete(stream);
       yield createLine(stream, earlier.time, earlier.text.view());
     }

@@ -110,5 +110,21 @@ test("DockerLogs joins the parts of long lines, in frames and from a terminal", 
     `stdout 5 ${part}y`,
     "stdout 5 z",
   ]);
+  // A character that was cut in two makes the part longer. The program's own time stays.
+  const own = "1970-01-01T00:00:00.000000009Z ";
+  assert.deepEqual(lines(`${time}${part}\ufffd${time}\ufffd${own}\r\n`), [
+    `stdout 5 ${part}\ufffd\ufffd${own}`,
+  ]);
   assert.throws(() => lines(`${frame(1, "a\n")}no frame at all`), /not a valid Docker log frame/);
+});
+
+test("DockerLogs joins the writes of a line from Podman, which have times of their own", () => {
+  const [first, second, earlier] = [5, 6, 4].map((ns) => `1970-01-01T00:00:00.00000000${ns}Z `);
+  const parts = [`${first}at ${earlier}... `, `${second}done\n`];
+  const frames = parts.map((part) => String.fromCharCode(1, 0, 0, 0, 0, 0, 0, part.length) + part);
+  for (const response of [parts, frames])
+    assert.deepEqual(
+      decodeInChunks(() => new DockerLogs({ isPodman: true }), response.join("")),
+      [{ stream: "stdout", time: 5n, text: `at ${earlier}... done` }],
+    );
 });
