@@ -43,6 +43,7 @@ export interface AgentOptions {
     readonly post: Post;
     readonly hooks: readonly CollectorHooks[];
     readonly maxLineBytes: number;
+    readonly limitStreams: (entry: Entry) => void;
   };
 }
 
@@ -89,6 +90,7 @@ export class Agent {
         put,
         savedPositions: sink.savedPositions,
         maxLineBytes: options.collector?.maxLineBytes,
+        limitStreams: options.collector?.limitStreams,
       },
     );
     try {

@@ -9,10 +9,13 @@ export type TimeLines = (lines: Lines, offset: number) => BigInt64Array;
 export interface CollectorHooks {
   /** Existing lines are imported from this time on, including those of stopped containers. */
   readonly sinceNs: bigint;
-  /** Sees every line before the pipeline does. */
+  /** Sees every line before the pipeline does, and may change its labels. */
   observe(entry: Entry): void;
   isOwnFile(name: string): boolean;
   labelFile(name: string): readonly Label[];
-  /** Returns undefined if the file's lines are so new that the time of reading is right. */
-  timeBacklog(name: string): TimeLines | undefined;
+  /**
+   * Returns undefined if the file's lines are so new that the time of reading is right. `wasFollowed`
+   * says that the last run had read a file of this name to its end.
+   */
+  timeBacklog(name: string, wasFollowed: boolean): TimeLines | undefined;
 }

@@ -42,6 +42,8 @@ export interface ProcessorOptions {
   readonly savedPositions?: ReadonlyMap<string, Position>;
   /** The server's limit on a line, if it is known. A longer line is sent in pieces. */
   readonly maxLineBytes?: number | undefined;
+  /** May change the labels of an entry that has left its pipeline. */
+  readonly limitStreams?: ((entry: Entry) => void) | undefined;
   /** Set for a dry run. Entries are passed to this callback for printing and are not batched. */
   readonly printEntry?: ((entry: Entry) => void) | undefined;
 }
@@ -279,6 +281,7 @@ export class EntryProcessor {
   readonly #deliver = (entry: Entry): void => {
     const { clock, printEntry, maxLineBytes = Infinity } = this.#options;
     if (!this.#limits.admit(entry, this.#batcher)) return;
+    this.#options.limitStreams?.(entry);
     const { line, time } = entry;
     if (printEntry !== undefined) printEntry(entry);
     // A UTF-16 code unit takes at most three bytes, so a short line need not be measured.

@@ -17,6 +17,7 @@ export const ALLOWED_SKIPS = [
   "a full disk under the bucket keeps lines in memory until they can be stored",
   "on a full disk, lines are sent from memory",
   "in pods: ",
+  "on a private host: ",
   // This test needs a non-loopback address.
   "from another address the routes of operators are closed",
 ];

@@ -6,11 +6,13 @@ import {
   appendFileSync,
   chmodSync,
   closeSync,
+  existsSync,
   fstatSync,
   mkdirSync,
   openSync,
   readFileSync,
   renameSync,
+  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
@@ -24,6 +26,7 @@ import { RECORDED_TRACES } from "../../../fixtures/traces/traces.ts";
 import { inFolder, program } from "../../testing/process.ts";
 import { skipWithout } from "../testing/harness.ts";
 import { MockDocker } from "../testing/mock-docker.ts";
+import { startPrivateHost, WITHOUT_PRIVATE_HOST } from "../testing/private-host.ts";
 
 const JOURNAL_REMOTE = "/lib/systemd/systemd-journal-remote";
 const skip = skipWithout(JOURNAL_REMOTE) || skipWithout("journalctl");
@@ -40,7 +43,9 @@ class Host {
   readonly docker = new MockDocker();
   readonly folder: string;
   url = "";
+  dockerHost = "";
   stop: (signal?: NodeJS.Signals) => Promise<unknown> = async () => {};
+  signal: (signal: NodeJS.Signals) => unknown = () => {};
   #journalEntries = 0;
 
   constructor(folder: string) {
@@ -58,13 +63,14 @@ class Host {
     const [command, ...rest] = [...prefix, ...program(), "serve", "--listen=0", ...args];
     const env = {
       ...process.env,
-      DOCKER_HOST: `unix://${this.folder}/docker.sock`,
+      DOCKER_HOST: this.dockerHost || `unix://${this.folder}/docker.sock`,
       JOURNAL_STREAM: `${dev}:${ino}`,
       INVOCATION_ID: OWN_INVOCATION,
     };
     const child = spawn(command!, rest, { cwd: this.folder, env, stdio: ["ignore", log, log] });
     closeSync(log);
     const exited = once(child, "exit");
+    this.signal = (signal) => child.kill(signal);
     this.stop = async (signal = "SIGTERM") => {
       child.kill(signal);
       return (await exited)[0];
@@ -110,6 +116,12 @@ class Host {
     return data.result.flatMap(({ stream: labels, values }) =>
       values.map(([time, line]) => ({ labels, line, ms: Number(time.slice(0, -6)) })),
     );
+  }
+
+  /** Returns the value of an instant query, or 0 if it has none. */
+  async evaluate(query: string): Promise<number> {
+    const result = await this.get(`/loki/api/v1/query?query=${encodeURIComponent(query)}`);
+    return Number(/"value":\[[\d.]+,"(\d+)"/.exec(JSON.stringify(result))?.[1] ?? 0);
   }
 
   async expectLines(expected: readonly string[], selector?: string): Promise<void> {
@@ -233,9 +245,7 @@ test("every event is stored once through kills, restarts, rotations and removals
     docker.remove("job");
     await until("it is gone", async () => (await host.getStatus()).sources[0]!.target_count === 2);
     await host.expectLines(ledger);
-    const count = encodeURIComponent('sum(count_over_time({job=~".+"}[30d]))');
-    const counted = JSON.stringify(await host.get(`/loki/api/v1/query?query=${count}`));
-    assert.equal(/"value":\[[\d.]+,"(\d+)"/.exec(counted)?.[1], String(ledger.length));
+    assert.equal(await host.evaluate('sum(count_over_time({job=~".+"}[30d]))'), ledger.length);
   }),
 );
 
@@ -288,3 +298,185 @@ test("lines and status belong to the collector's tenant, a long line is split, a
     assert.deepEqual(await host.getStatus("bank"), { sources: [] });
     assert.match(host.readLog(), /no file matches yet.*absent\.log/);
   }));
+
+test("a file's lines from a downtime are not older than it, and a link to the file adds none", () =>
+  withHost(async (host) => {
+    const file = join(host.folder, "logs/app-1.log");
+    const write = (text: string) => {
+      const line = `${new Date(Date.now() - 6 * 3_600_000).toISOString().slice(0, 19)}Z ${text}`;
+      appendFileSync(file, `${line}\n${line}\n`);
+      return [line, line];
+    };
+    const imported = write("imported");
+    for (const link of ["active.log", "current.log"])
+      symlinkSync(file, join(host.folder, "logs", link));
+    await host.start(["--collect=./logs"]);
+    await host.expectLines(imported);
+    const stopMs = Date.now();
+    await host.stop();
+    const later = write("written in the downtime");
+    await host.start(["--collect=./logs"]);
+    await host.expectLines([...imported, ...later]);
+    for (const { labels, line, ms } of await host.query()) {
+      assert.equal(labels["filename"], file);
+      // A file's time may lag behind the clock by some milliseconds.
+      assert.equal(ms > stopMs - 1000, later.includes(line));
+    }
+  }));
+
+test(
+  "generated units share a name, others keep theirs, and no source takes all streams",
+  { skip },
+  () =>
+    withHost(async (host) => {
+      const id = "3f".repeat(32);
+      const units = {
+        "_SYSTEMD_UNIT=postgresql@15-main.service": "postgresql@15-main.service",
+        "_SYSTEMD_UNIT=docker-registry.service": "docker-registry.service",
+        "_SYSTEMD_USER_UNIT=init.scope USER_UNIT=sync.service": "sync.service",
+        "_SYSTEMD_UNIT=systemd-coredump@0-55-0.service COREDUMP_UNIT=shop.service": "shop.service",
+        [`_SYSTEMD_UNIT=init.scope UNIT=var-lib-docker-${id}-merged.mount`]: "var-lib-docker.mount",
+      };
+      for (const [fields, unit] of Object.entries(units)) host.writeJournal([unit], fields);
+      const further = Array.from({ length: 25 }, (_, index) => `app${index}`);
+      for (const name of further) host.writeJournal([name], `_SYSTEMD_UNIT=${name}.service`);
+      await host.start([...ALL_SOURCES, "-ingester.max-global-streams-per-user=20"]);
+      await host.expectLines([...Object.values(units), ...further]);
+      for (const unit of Object.values(units)) await host.expectLines([unit], `{unit="${unit}"}`);
+      await host.expectLines(["var-lib-docker.mount"], `{job="journal"} | unit_name=~".*${id}.*"`);
+      await host.expectLines(["app24"], '{overflow="true"} | unit="app24.service"');
+      assert.match((await host.getStatus()).sources[1]!.last_error!.message, /too many streams/);
+      writeFileSync(join(host.folder, "logs/cart.log"), "file\n");
+      await host.expectLines(["file"], '{service_name="cart"}');
+    }),
+);
+
+test("an unusable Docker address and a server that refuses every line are reported", () =>
+  withHost(async (host) => {
+    const refusal = [
+      "-distributor.ingestion-rate-limit-mb=0.000001",
+      "-distributor.ingestion-burst-size-mb=0.001",
+    ];
+    writeFileSync(join(host.folder, "logs/cart.log"), `${"x".repeat(400)}\n`.repeat(5));
+    host.dockerHost = "ssh://docker.invalid";
+    await host.start(["--collect=docker", "--collect=./logs", ...refusal]);
+    await until("the stall is logged", () => host.readLog().includes("collecting has stalled"));
+    const { sources, last_error } = await host.getStatus();
+    assert.deepEqual(
+      sources.map(({ state }) => state),
+      ["failing", "failing"],
+    );
+    assert.match(sources[0]!.last_error!.message, /want unix:.*forward/);
+    assert.match(last_error!.message, /stalled.*rate limit/);
+  }));
+
+/** Prints the numbers from `$from` to `$to` at the start of lines of 200 bytes. */
+const PRINT_NUMBERS = String.raw`awk -v n=$from -v to=$to 'BEGIN { for (; n <= to; n++) printf "%d %0190d\n", n, 0 }'`;
+
+test(
+  "on a private host: Docker, journald and logrotate lose no line in bursts, rotations and kills",
+  { skip: WITHOUT_PRIVATE_HOST },
+  () =>
+    withHost(async (host) => {
+      const { folder } = host;
+      await using machine = await startPrivateHost(folder);
+      const drivers = {
+        local: ["--log-driver=local", "--log-opt=max-size=1m", "--log-opt=max-file=99"],
+        json: ["--log-opt=max-size=1m", "--log-opt=max-file=99"],
+        damaged: [],
+        small: ["--log-opt=max-size=100k", "--log-opt=max-file=2"],
+      };
+      for (const [name, flags] of Object.entries(drivers)) {
+        const script = `while :; do
+        [ -f /shared/${name} ] && read from to < /shared/${name} && ${PRINT_NUMBERS} && rm /shared/${name}
+        sleep 0.1
+      done`;
+        await machine.runContainer(name, script, "--stop-timeout=0", ...flags);
+      }
+      const written = new Map<string, number>();
+      const nextRange = (name: string, lines: number) => {
+        const from = written.get(name) ?? 0;
+        written.set(name, from + lines);
+        return { from: `${from + 1}`, to: `${from + lines}` };
+      };
+      const print = async (name: string, lines: number) => {
+        const { from, to } = nextRange(name, lines);
+        writeFileSync(`${folder}/order`, `${from} ${to}\n`);
+        renameSync(`${folder}/order`, `${folder}/shared/${name}`);
+        await until(`${name} has written`, () => !existsSync(`${folder}/shared/${name}`));
+      };
+      const printOnHost = (name: string, command: string) =>
+        execFileSync("sh", ["-c", `${PRINT_NUMBERS} ${command}`], {
+          cwd: folder,
+          env: { ...process.env, ...nextRange(name, 1000) },
+        });
+      writeFileSync(`${folder}/rotate.conf`, `${folder}/logs/cart.log {\nrotate 9\ncreate\n}`);
+      const writeEverywhere = async (lines: number) => {
+        printOnHost("shop", `| logger --socket=${machine.syslogSocket} --tag=shop`);
+        printOnHost(
+          "cart",
+          ">> logs/cart.log && /usr/sbin/logrotate -f -s rotate.state rotate.conf",
+        );
+        await Promise.all([print("local", lines), print("json", lines), print("damaged", 10)]);
+      };
+      const expectLedger = async () => {
+        for (const [name, lines] of written) {
+          const selector = `{service_name="${name}"}`;
+          const count = () => host.evaluate(`sum(count_over_time(${selector}[1h]))`);
+          await until(
+            `${name} has ${lines} lines`,
+            async () => (await count()) >= lines || sleep(200, false),
+          );
+          const sum = `sum(sum_over_time(${selector} | pattern "<n> <_>" | unwrap n [1h]))`;
+          assert.deepEqual(
+            [await count(), await host.evaluate(sum)],
+            [lines, (lines * (lines + 1)) / 2],
+            name,
+          );
+        }
+      };
+      const sources = [
+        `--collect=docker:${machine.dockerSocket}`,
+        "--collect=journal:./journal",
+        "--collect=./logs",
+      ];
+      writeFileSync(`${folder}/logs/cart.log`, "");
+      await host.start(sources);
+      await writeEverywhere(10);
+      await print("small", 10);
+      await expectLedger();
+
+      // The daemon rotates several files while its follower reads nothing.
+      host.signal("SIGSTOP");
+      await writeEverywhere(25_000);
+      host.signal("SIGCONT");
+      await expectLedger();
+
+      await writeEverywhere(10_000);
+      await host.stop("SIGKILL");
+      await writeEverywhere(10_000);
+      await host.start(sources);
+      await expectLedger();
+      assert.doesNotMatch(host.readLog(), /may be lost/);
+
+      // A power cut leaves zeros in a log.
+      await host.stop();
+      await machine.docker("stop", "damaged");
+      appendFileSync(
+        await machine.docker("inspect", "--format={{.LogPath}}", "damaged"),
+        `${"\0".repeat(700)}\n`,
+      );
+      await machine.docker("start", "damaged");
+      await print("damaged", 100);
+      await print("small", 5000);
+      written.delete("small");
+      await host.start(sources);
+      await expectLedger();
+      await print("damaged", 100);
+      await expectLedger();
+      assert.match(host.readLog(), /log is damaged.*name=damaged/);
+      await until("the loss is logged", () =>
+        /container may be lost.*name=small/.test(host.readLog()),
+      );
+    }),
+);

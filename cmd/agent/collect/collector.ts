@@ -3,7 +3,7 @@
  * read positions are written together. After a crash it resends identical entries, which the server
  * deduplicates.
  */
-import { statSync } from "node:fs";
+import { existsSync, readdirSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { createBacklogTimes } from "../../../core/agent/backlog-times.ts";
 import type { CollectorHooks, TimeLines } from "../../../core/agent/collector-hooks.ts";
@@ -22,10 +22,14 @@ import { ErrorLog } from "./error-log.ts";
 import { createOwnFileTest } from "./own-output.ts";
 import { type CollectJob, guessServiceName, planJobs } from "./scrape-configs.ts";
 import { SourceMonitor } from "./source-monitor.ts";
+import { StreamBudget } from "./stream-budget.ts";
+import { generalizeUnit } from "./unit-names.ts";
 
 const PROGRESS_MS = 3000;
 /** A file that is found this soon after it was written has no backlog, except at the start. */
 const FRESH_FILE_MS = 10_000;
+/** Collecting has stalled if the server has refused every batch for this long. */
+const STALL_MS = 15_000;
 
 export async function startCollector(
   settings: AppSettings,
@@ -40,22 +44,50 @@ export async function startCollector(
   const folder = resolve(settings.dataDir, "collect");
   const storeFolders = settings.storage.stores.flatMap((store) => store.folder ?? []);
   const isOwnFile = createOwnFileTest([folder, resolve(settings.walDir), ...storeFolders]);
+  // Each line that is moved to this time advances it, so that equal lines stay distinct.
+  let earliestNs = BigInt(Math.ceil(Math.min(startMs, findLastWriteMs(folder)))) * 1_000_000n;
   const hooks = monitors.map(
     (monitor): CollectorHooks => ({
       sinceNs: BigInt(startMs - maxAgeMs) * 1_000_000n,
-      observe: ({ time }) => monitor.observe(time),
+      observe: (entry) => {
+        monitor.observe(entry.time);
+        if (monitor.job.kind === "journal") generalizeUnit(entry, limits.allowStructuredMetadata);
+      },
       isOwnFile,
       labelFile: (name) => [["service_name", guessServiceName(name)]],
-      timeBacklog: (name) => timeBacklog(name, startMs),
+      timeBacklog: (name, wasFollowed) => {
+        const timeLines = timeBacklog(name, startMs);
+        if (timeLines === undefined || !wasFollowed) return timeLines;
+        // These lines were written after the last run. An earlier time is one of another zone.
+        return (lines, offset) =>
+          timeLines(lines, offset).map((time) => (time < earliestNs ? earliestNs++ : time));
+      },
     }),
   );
+  const budget = new StreamBudget(limits, (kind, streams) =>
+    errors.log("warn", "a source has too many streams", {
+      job: jobs.find((job) => job.kind === kind)?.scrape.job_name,
+      error: `it has ${streams}, and the lines of further ones are in {job="${kind}", overflow="true"}; raise max_global_streams_per_user`,
+    }),
+  );
+  let refusal: { readonly sinceMs: number; readonly text: string } | undefined;
+  const isStalled = () => refusal !== undefined && clock.ticksMs() - refusal.sinceMs > STALL_MS;
+  const trackedPost: typeof post = async (...request) => {
+    const result = await post(...request);
+    const isRetried = result.status === 429 || result.status >= 500;
+    refusal = isRetried
+      ? { sinceMs: refusal?.sinceMs ?? clock.ticksMs(), text: result.text }
+      : undefined;
+    return result;
+  };
   const agent = await Agent.open({
     config: buildAgentConfig(jobs, folder, limits),
     logger: errors,
     meter: new Metrics(AGENT_FAMILIES),
     collector: {
-      post,
+      post: trackedPost,
       hooks,
+      limitStreams: (entry) => budget.admit(entry),
       maxLineBytes: (!limits.maxLineSizeTruncate && limits.maxLineSize) || Infinity,
     },
   });
@@ -76,12 +108,19 @@ export async function startCollector(
   for (const { name, detail } of getSources().flatMap(({ targets }) => targets))
     if (detail === "no file matches") logger.log("warn", "no file matches yet", { source: name });
   const progress = setInterval(() => {
+    budget.advance(PROGRESS_MS);
+    if (isStalled())
+      errors.log("warn", "collecting has stalled, the server refuses its lines", {
+        error: refusal!.text,
+      });
     const isBusy = agent.isBehind || monitors.some(({ hasProgressed }) => hasProgressed);
     for (const monitor of monitors) monitor.reportProgress(logger, isBusy);
   }, PROGRESS_MS);
   return {
     getStatus: () => ({
-      sources: getSources().map((source) => (hasFailed ? { ...source, state: "failing" } : source)),
+      sources: getSources().map((source) =>
+        hasFailed || isStalled() ? { ...source, state: "failing" } : source,
+      ),
       last_error: errors.lastError,
     }),
     stop: () => {
@@ -131,6 +170,14 @@ function findMaxAgeMs({ loaded, schema }: AppSettings, limits: Limits, nowMs: nu
     expires ? Math.max(...periods) : Infinity,
     limits.rejectOldSamples ? limits.rejectOldSamplesMaxAgeMs : Infinity,
   );
+}
+
+/** Returns when the last run last saved a position or queued lines, or 0. */
+function findLastWriteMs(folder: string): number {
+  const names = existsSync(folder)
+    ? readdirSync(folder, { recursive: true, encoding: "utf8" })
+    : [];
+  return names.reduce((ms, name) => Math.max(ms, statSync(join(folder, name)).mtimeMs), 0);
 }
 
 function timeBacklog(name: string, startMs: number): TimeLines | undefined {

@@ -17,6 +17,7 @@ const REMEDIES: Record<CollectSource["kind"], readonly (readonly [RegExp, string
       /does not support reading/,
       "give the container the logging driver json-file or local, or the label lokits.collect=false",
     ],
+    [/want unix:/, "forward that daemon's socket, or collect on its own host"],
     [/returned 403/, "allow GET requests for containers and events in the socket's proxy"],
   ],
   journal: [

@@ -3,6 +3,7 @@ import { existsSync, statSync } from "node:fs";
 import { homedir, hostname } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 import type { CollectSource } from "../../../core/config/collect-sources.ts";
+import { findDefaultDaemon, findDockerTls } from "./docker-environment.ts";
 import { CONTAINER_HOST_NAME, findOwnContainer, findOwnInvocation } from "./own-output.ts";
 
 export interface CollectJob extends Pick<CollectSource, "kind" | "name"> {
@@ -24,7 +25,7 @@ export function planJobs(sources: readonly CollectSource[], maxAgeMs: number): C
 }
 
 function planDocker(source: CollectSource): CollectJob {
-  const address = source.location || process.env["DOCKER_HOST"] || "/var/run/docker.sock";
+  const address = source.location || process.env["DOCKER_HOST"] || findDefaultDaemon();
   const host = address.includes("://") ? address : `unix://${resolve(address)}`;
   const meta = "__meta_docker_container";
   const rules = [
@@ -42,7 +43,9 @@ function planDocker(source: CollectSource): CollectJob {
       replacement: value,
     })),
   ];
-  const docker_sd_configs = [{ host, refresh_interval: "5s" }];
+  const docker_sd_configs = [
+    { host, refresh_interval: "5s", ...(source.location === "" && findDockerTls(host)) },
+  ];
   const scrape = { job_name: `docker:${host}`, docker_sd_configs, relabel_configs: rules };
   return { ...source, scrape };
 }
@@ -59,12 +62,10 @@ function planJournal(source: CollectSource, maxAgeMs: number, hasDocker: boolean
     copy("__journal__systemd_user_unit", "unit"),
     // systemd's own messages about a unit, such as its failure, belong to that unit.
     copy(["unit", "__journal_unit"], "unit", "init.scope;(.+)"),
-    // Each login, connection and transient command has a unit of its own, which would be a stream.
-    copy(
-      "unit",
-      "unit",
-      String.raw`(?:(session|run|docker|libpod)-.+|(.+@)\d+-.+)(\.\w+)`,
-      "$1$2$3",
+    copy(["unit", "__journal_user_unit"], "unit", "init.scope;(.+)"),
+    // So does the report of its core dump, as in `journalctl -u`.
+    ...["__journal_coredump_unit", "__journal_coredump_user_unit"].map((crashed) =>
+      copy([unit, crashed], "unit", "systemd-coredump@[^;]*;(.+)"),
     ),
     copy("__journal_syslog_identifier", "service_name"),
     copy("unit", "service_name", String.raw`([^@]+)(?:@.*)?\.service`),

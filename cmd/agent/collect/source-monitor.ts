@@ -43,7 +43,11 @@ export class SourceMonitor {
   reportProgress(logger: Logger, isBusy: boolean): void {
     if (this.#import === undefined) return;
     const { lines, reportedLines, reachedNs } = this.#import;
-    const fields = { source: this.job.name, lines };
+    // A file's times may name no zone.
+    const zone = this.job.kind === "files" && {
+      assumed_zone: new Intl.DateTimeFormat().resolvedOptions().timeZone,
+    };
+    const fields = { source: this.job.name, lines, ...zone };
     this.#import.reportedLines = lines;
     if (lines > reportedLines)
       logger.log("info", "importing existing logs", { ...fields, reached: formatTime(reachedNs) });

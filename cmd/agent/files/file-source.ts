@@ -4,7 +4,7 @@
  * A single loop expands the globs (`FileMatcher`), starts a tailer for each new file
  * (`TailerManager`), and reads the files in turn. Compressed files are read by background tasks.
  */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { FileMoved } from "../../../adapters/disk/tailed-file.ts";
 import { asMillis } from "../../../core/agent/config/values.ts";
 import type { TargetStatus } from "../../../core/agent/status-pages.ts";
@@ -257,12 +257,19 @@ export class FileSource implements Source {
       // `#handleError` queues the file for decompression if a target enables that.
       if (isCompressedName(name))
         throw new NotTextError("it is compressed", { isCompressed: true });
+      if (targets[0]?.job.collector && this.#isLinkToMatchedFile(name)) return;
       const file = this.#tailers.start(name, targets)?.file;
       if (this.#matcher.files.size > this.#maxOpenFiles) file?.close();
       else file?.open();
     } catch (error) {
       this.#handleError(name, targets, error);
     }
+  }
+
+  /** The collector reads such a file under its own name, which stays when the link is changed. */
+  #isLinkToMatchedFile(name: string): boolean {
+    const target = existsSync(name) ? realpathSync(name) : name;
+    return target !== name && this.#matcher.targetsFor(target).length > 0;
   }
 
   /** An unreadable file is logged once and retried the next time that patterns are matched. */

@@ -23,6 +23,9 @@ export function toPosition(position: FilePosition): Position {
   return { offset: `${position.offset}`, mark: formatFileFingerprint(position) };
 }
 
+/** Ends the mark of a position within the lines that a file had when the collector first found it. */
+export const IMPORT_SUFFIX = " import";
+
 /** How many files are tracked in addition to those loaded at startup. */
 const MAX_EXTRA_FILES = 20_000;
 
@@ -37,11 +40,13 @@ export class SavedOffsets {
   readonly #maxEntries: number;
   /** Names that were being read at the last shutdown and have not been resumed. */
   readonly namesToResume = new Set<string>();
+  /** Names whose file the last run had read to its end at least once. */
+  readonly followedNames = new Set<string>();
 
   constructor(saved: ReadonlyMap<string, Position>) {
     this.#maxEntries = saved.size + MAX_EXTRA_FILES;
     for (const [source, { offset, mark }] of saved) {
-      const fingerprint = parseFileFingerprint(mark);
+      const fingerprint = parseFileFingerprint(mark.replace(IMPORT_SUFFIX, ""));
       if (fingerprint === undefined) {
         this.#promtailOffsets.set(source, offset);
         continue;
@@ -50,6 +55,7 @@ export class SavedOffsets {
       const name = parseRotatedSource(source);
       if (name === undefined) this.#byName.set(source, position);
       else this.#rotated.set(name, [...this.getRotated(name), position]);
+      if (name === undefined && !mark.endsWith(IMPORT_SUFFIX)) this.followedNames.add(source);
       if (!position.isFinished) this.namesToResume.add(name ?? source);
       const other = this.#byIdentity.get(position.identity);
       if (other === undefined || isLater(position, other))

@@ -72,8 +72,8 @@ export class TailerManager {
     if (stat?.isFIFO()) throw new NotTextError("it is a named pipe; read it with -stdin");
     if (stat === undefined || !stat.isFile()) return undefined;
     const file = new TailedFile(name, stat);
-    if (this.#isReadUnderOtherName(file, stat)) return undefined;
-    const tailer = new FileTailer(name, file, targets, this.#processor);
+    if (this.#isReadUnderOtherName(file, stat, targets)) return undefined;
+    const tailer = this.#createTailer(name, file, targets);
     try {
       const rotatedPosition = this.#seekToSavedPosition(tailer, stat);
       this.#adoptUnreadRotations(tailer, stat, rotatedPosition);
@@ -282,7 +282,7 @@ export class TailerManager {
         log.predecessor = recovery;
       }
       for (const file of files) {
-        const earlier = new FileTailer(name, file, targets, this.#processor);
+        const earlier = this.#createTailer(name, file, targets);
         earlier.predecessor = log.predecessor;
         log.predecessor = earlier;
         this.#add(earlier);
@@ -300,17 +300,18 @@ export class TailerManager {
 
   /**
    * Whether to skip a file because it is a rotation of a log that is already tailed. Such a file is
-   * read only under the log's name, even if its new name matches a pattern too. Symlinks are
-   * exempt, so their target may be read under several names.
+   * read only under the log's name, even if its new name matches a pattern too. An agent's
+   * symlinks are exempt, because each name may belong to a target with other labels.
    */
-  #isReadUnderOtherName(file: TailedFile, stat: Stats): boolean {
+  #isReadUnderOtherName(file: TailedFile, stat: Stats, targets: readonly FileTarget[]): boolean {
     const other = this.#byIdentity.get(file.identity);
     if (other?.name === file.path) {
       // The file was renamed back.
       this.stop(other);
       return false;
     }
-    if (other !== undefined) return ![file.path, other.name].some(isLink);
+    if (other !== undefined)
+      return targets[0]?.job.collector !== undefined || ![file.path, other.name].some(isLink);
     const log = guessOriginalNames(file.path)
       .map((name) => this.active.get(name))
       .findLast(Boolean)?.file;
@@ -326,6 +327,11 @@ export class TailerManager {
       wasTruncated ||
       (this.#clock.nowMs() - stat.ctimeMs < COPY_TRUNCATE_WINDOW_MS && isCopyOf(file, log))
     );
+  }
+
+  #createTailer(name: string, file: TailedFile, targets: readonly FileTarget[]): FileTailer {
+    const wasFollowed = this.#savedOffsets.followedNames.has(name);
+    return new FileTailer(name, file, targets, this.#processor, wasFollowed);
   }
 
   #startDraining(tailer: FileTailer): void {

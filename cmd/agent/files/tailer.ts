@@ -13,6 +13,7 @@ import { formatRotatedSource, type Position } from "../../../core/agent/position
 import type { Destination, EntryProcessor } from "../../../core/agent/processor.ts";
 import { checkSparseFile, detectTextEncoding, HEAD_BYTES } from "./detect-encoding.ts";
 import { LineSplitter } from "./line-splitter.ts";
+import { IMPORT_SUFFIX } from "./saved-offsets.ts";
 
 /**
  * A set of files to tail, selected by the globs `path` and `exclude`, with their job and labels.
@@ -56,6 +57,8 @@ export class FileTailer implements Reader {
   #destinations: readonly Destination[] | undefined;
   /** Set until the lines that the file already had are read. */
   #timeBacklog: TimeLines | undefined;
+  /** The offset at which the first import ends. It is Infinity until that is known. */
+  #importEnd: number;
   /** Whether a position has been recorded for this file at least once. */
   #isSaved = false;
   /** The number of lines that this tailer has processed. */
@@ -78,12 +81,14 @@ export class FileTailer implements Reader {
     file: TailedFile,
     targets: readonly FileTarget[],
     processor: EntryProcessor,
+    wasFollowed: boolean,
   ) {
     this.name = name;
     this.file = file;
     this.targets = targets;
     this.#processor = processor;
-    this.#timeBacklog = targets[0]?.job.collector?.timeBacklog(name);
+    this.#timeBacklog = targets[0]?.job.collector?.timeBacklog(name, wasFollowed);
+    this.#importEnd = this.#timeBacklog === undefined || wasFollowed ? 0 : Infinity;
   }
 
   /**
@@ -97,7 +102,14 @@ export class FileTailer implements Reader {
   }
 
   get position(): Position {
-    return { offset: String(this.file.offset), mark: formatFileFingerprint(this.file) };
+    return this.#toPosition(this.file.offset, formatFileFingerprint(this.file));
+  }
+
+  #toPosition(offset: number, fingerprint: string): Position {
+    return {
+      offset: String(offset),
+      mark: fingerprint + (offset < this.#importEnd ? IMPORT_SUFFIX : ""),
+    };
   }
 
   /** Whether a large part of the initial content is unread and can safely stay in the file. */
@@ -116,10 +128,10 @@ export class FileTailer implements Reader {
     const { isClosed } = file;
     if (file.status === "truncated") return undefined;
     try {
-      return {
-        offset: String(start),
-        mark: formatFileFingerprint({ ...file, ...file.checksumsAt(start) }),
-      };
+      return this.#toPosition(
+        start,
+        formatFileFingerprint({ ...file, ...file.checksumsAt(start) }),
+      );
     } catch {
       // The file is gone, so the line cannot be read again.
       return undefined;
@@ -143,9 +155,11 @@ export class FileTailer implements Reader {
     const hasNewData = file.poll() || (includePartialLine && file.size > file.offset);
     let block = hasNewData && this.#detectEncoding() ? file.read(includePartialLine) : undefined;
     if (block !== undefined) block = this.#processBlock(block);
+    const endsImport = this.#importEnd === Infinity && !block?.hasMore;
+    if (endsImport) this.#importEnd = file.offset;
     // An empty file gets a position too, because it may be filled and rotated while the agent is
     // stopped.
-    if (block !== undefined || !this.#isSaved) this.savePosition();
+    if (block !== undefined || !this.#isSaved || endsImport) this.savePosition();
     this.hasMore = block?.hasMore === true;
     this.hasCaughtUp ||= !this.hasMore;
     if (this.hasCaughtUp) this.#timeBacklog = undefined;
