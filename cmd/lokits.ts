@@ -29,6 +29,8 @@ async function start(): Promise<void> {
   const isBunMainThread = "Bun" in globalThis && Bun.isMainThread;
   const thread = isBunMainThread ? undefined : await import("node:worker_threads");
   if (thread === undefined || thread.isMainThread) {
+    // Almost every file that lokits writes holds log text or secrets.
+    process.umask(0o077);
     process.exitCode = await run(process.argv.slice(2));
   } else if (thread.workerData?.entry === "select") {
     (await import("./query/files/select-thread.ts")).serveSelectTasks();

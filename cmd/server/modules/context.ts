@@ -32,6 +32,7 @@ import { openReadOnlyDeletes } from "../compactor/read-only-deletes.ts";
 import { openRemoteDeletes } from "../compactor/remote-deletes.ts";
 import type { AppSettings } from "../config.ts";
 import { writeDefaultsMarker } from "../defaults-marker.ts";
+import { closeOpenFolders } from "../private-folders.ts";
 import { PatternDetection } from "../query/patterns.ts";
 import { getMemoryCache } from "../storage/caches.ts";
 import { makeChunkFolder } from "../storage/chunk-folder.ts";
@@ -71,6 +72,7 @@ export async function createContext(settings: AppSettings): Promise<ModuleContex
   const metrics = openMetrics(config);
   if (settings.target.includes("overrides-exporter")) exportOverrides(settings, metrics);
   const logger = openLogger(settings, metrics);
+  await closeOpenFolders(settings, logger);
   if (settings.isNewFolder && readOnlyFolder === undefined)
     await writeDefaultsMarker(settings.dataDir);
   if (hasRole("ingester")) await makeChunkFolder(config, schema);
