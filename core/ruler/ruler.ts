@@ -21,9 +21,7 @@ import { type Sharding, selectOwnedShards, splitIntoShards } from "./sharding.ts
 import { type GroupStatus, getGroupStatus } from "./status.ts";
 import type { RuleStore } from "./store/store.ts";
 
-export interface RulerDeps
-  extends SendersDeps,
-    Pick<ScheduleDeps, "getOffsetMs" | "deletes" | "getMessageLineCount"> {
+export interface RulerDeps extends SendersDeps, Pick<ScheduleDeps, "getOffsetMs" | "deletes"> {
   readonly store: RuleStore;
   /** Where alerts are saved. */
   readonly objects: ObjectStore;

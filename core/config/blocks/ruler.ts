@@ -342,8 +342,7 @@ export const RULER: readonly KeyDefinition[] = [
   setting("sample_lines", "int", {
     default: "0",
     flag: "ruler.sample-lines",
-    description:
-      "Number of recent log lines attached to every alert. Unless it is set, chat messages have 3",
+    description: "Number of recent log lines attached to every alert",
     lokitsOnly: true,
   }),
   setting("page_url", "url", {

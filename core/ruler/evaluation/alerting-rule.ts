@@ -217,9 +217,7 @@ export class AlertEvaluator {
   async #fetchLines(candidates: readonly { alert: Alert; sample: Sample }[]): Promise<void> {
     const { group, settings, runQuery, logger, clock, intervalMs } = this.#context;
     const { rule } = this.#alertingRule;
-    const count =
-      getSampleLineOptions(rule, settings.sampleLines).count ||
-      getSampleLineOptions(rule, this.#context.getMessageLineCount?.(group.tenant) ?? 0).count;
+    const { count } = getSampleLineOptions(rule, settings.sampleLines);
     if (count <= 0) return;
     const deadlineMs = clock.ticksMs() + intervalMs / 2;
     try {

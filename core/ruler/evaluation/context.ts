@@ -33,8 +33,6 @@ export interface EvaluationDeps {
    * there are none.
    */
   readonly deletes?: { generation(tenants: readonly Tenant[]): Promise<string> } | undefined;
-  /** The number of lines for a chat message of a rule that does not say how many it wants. */
-  readonly getMessageLineCount?: (tenant: Tenant) => number;
   readonly budget?: TextBudget;
   readonly settings: EvaluationSettings;
   readonly clock: Clock;

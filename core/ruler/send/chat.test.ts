@@ -73,6 +73,7 @@ for (const format of CHAT_FORMATS) {
 
   test(`${name} gets one message for each change and one reminder, also across restarts`, async () => {
     const { harness, chat, start, listStatuses } = setUp(name);
+    harness.setRules({ ...RULE, annotations: { ...RULE.annotations, lokits_sample_lines: 3 } });
     for (const second of [15, 35, 55, 90]) {
       const { stop } = await start({ webhook_repeat_interval: "20s" });
       await harness.advanceTo(second);
@@ -87,13 +88,20 @@ for (const format of CHAT_FORMATS) {
     assert.match(chat.messages[2]!.text, /app=shop\nfired for 40s/);
     for (const { link } of chat.messages)
       assert.match(link!, /^https:\/\/logs.example\/#tenant=t&q=.*shop.*&to=\d+$/);
-    assert.doesNotMatch(JSON.stringify(harness.alerts()), /declined/);
+  });
+
+  test(`${name} gets no log lines unless the rule asks for them`, async () => {
+    const { harness, chat, start, listStatuses } = setUp(name);
+    await start();
+    await harness.advanceTo(15);
+    assert.deepEqual(listStatuses(), ["Firing"]);
+    assert.doesNotMatch(JSON.stringify([chat.messages, harness.alerts()]), /declined/);
   });
 
   test(`${name} is told of each of many alerts once, within its rate limit`, async () => {
     const apps = Array.from({ length: 135 }, (_, index) => `app${index}`);
     const { harness, chat, start } = setUp(name, apps);
-    await start({ sample_lines: 0 });
+    await start();
     await harness.advanceTo(100);
     assert.deepEqual(chat.rejections, []);
     assert.ok(chat.messages.length < 25);

@@ -20,7 +20,11 @@ async function readWebhook(ruler: object) {
 
 test("a template gives one request for each change, with the headers", async () => {
   const text = '", "status": "{{ .Tenant }}\\';
-  const harness = new RulerHarness().setRules({ alert: "A", expr: 'sum(rate({app="x"}[3s]))' });
+  const harness = new RulerHarness().setRules({
+    alert: "A",
+    expr: 'sum(rate({app="x"}[3s]))',
+    annotations: { lokits_sample_lines: 3 },
+  });
   harness.setLines([lineAt(0.5, { app: "x" }, text)]);
   await harness.start({ ruler: CUSTOM });
   await harness.advanceTo(12);

@@ -64,8 +64,6 @@ export interface RunningRuler {
   ): Promise<ReturnType<typeof buildRulesResponse>>;
 }
 
-const MESSAGE_LINE_COUNT = 3;
-
 /** The signal cancels queries and closes connections. */
 export async function createEvaluator(
   context: RulerContext,
@@ -107,12 +105,6 @@ export async function createEvaluator(
     logger,
     deletes: ports.deletes,
     settings: { ...rulerSettings(config), fallbackPageUrl: ports.fallbackPageUrl },
-    getMessageLineCount: (tenant) => {
-      const sendsMessages = getTenantSettings(tenant).alertTargets.some(
-        ({ webhook }) => webhook?.format,
-      );
-      return sendsMessages && !context.isSet("ruler.sample_lines") ? MESSAGE_LINE_COUNT : 0;
-    },
     meter: readCompatibilityRelease(config) === "3" ? meter : withCortexPrefix(meter),
     runQuery: createQueryRunner(
       context,

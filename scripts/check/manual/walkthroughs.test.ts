@@ -97,7 +97,11 @@ const ERROR_RULE = JSON.stringify({
   name: "errors",
   interval: "1s",
   rules: [
-    { alert: "Errors", expr: 'count_over_time({job="docker"} | detected_level="error" [5m])' },
+    {
+      alert: "Errors",
+      expr: 'count_over_time({job="docker"} | detected_level="error" [5m])',
+      annotations: { lokits_sample_lines: "3" },
+    },
   ],
 });
 
