@@ -4,7 +4,8 @@
  * current files.
  */
 
-import { statSync } from "node:fs";
+import { lstatSync, statSync } from "node:fs";
+import { dirname, resolve } from "node:path";
 import { openLogFiles } from "../../../adapters/disk/log-file.ts";
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { LineBounds } from "../../../core/analysis/logfile/line-splitter.ts";
@@ -159,6 +160,7 @@ async function listLogs(
     try {
       const stat = statSync(path);
       if (!stat.isFile()) throw new UsageError("a pipe can be read only once: save it to a file");
+      refuseForeignLinks(path, stat.uid);
       const version = `${stat.ino} ${stat.size} ${stat.mtimeMs}`;
       if (cache.get(path)?.version !== version)
         cache.set(path, { version, files: await openLogFiles(path) });
@@ -170,6 +172,19 @@ async function listLogs(
     }
   }
   return { logs, foundInFolders };
+}
+
+/**
+ * Throws if the path contains another account's link to a file that is not that account's.
+ * Whoever can write to a log folder could otherwise put the user's private files before the assistant.
+ */
+function refuseForeignLinks(path: string, fileOwner: number): void {
+  const trusted = [0, process.geteuid?.(), fileOwner];
+  for (let part = resolve(path); part !== dirname(part); part = dirname(part)) {
+    const stat = lstatSync(part);
+    if (stat.isSymbolicLink() && !trusted.includes(stat.uid))
+      throw new Error(`${part} is another account's link to a file that it does not own`);
+  }
 }
 
 /**

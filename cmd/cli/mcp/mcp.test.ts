@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { lchownSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
@@ -168,6 +168,25 @@ test("cancelling a tool call or closing stdin aborts the request to the log serv
     server.close();
   }
 });
+
+test(
+  "another account's link to a private file is not followed",
+  { skip: process.getuid?.() !== 0 },
+  () =>
+    inFolder(async (cwd) => {
+      mkdirSync(join(cwd, "logs"));
+      for (const name of ["linked", "private"]) {
+        writeFileSync(join(cwd, name), `a ${name} line\n`);
+        symlinkSync(join(cwd, name), join(cwd, "logs", `${name}.log`));
+      }
+      lchownSync(join(cwd, "logs/private.log"), 65534, 65534);
+      await withClient(cwd, ["logs"], async (call) => {
+        assert.match(await call("query", { query: "line" }), /another account's link/);
+        rmSync(join(cwd, "logs/private.log"));
+        assert.match(await call("query", { query: "line" }), /a linked line/);
+      });
+    }),
+);
 
 test("a cancelled call stops reading files", () =>
   inFolder(async (folder) => {
