@@ -13,6 +13,7 @@ import { resolveProxy } from "../platform/proxy.ts";
 import { VERSION } from "../platform/version.ts";
 import { UsageError } from "../terminal/flags.ts";
 import { logToStderr } from "../terminal/stderr-log.ts";
+import { findLocalServer } from "./local-servers.ts";
 import { describeConnectionError, readResponseJson } from "./response.ts";
 
 const DEFAULT_ADDR = "http://localhost:3100";
@@ -83,19 +84,24 @@ export class Client {
     failure: FailurePrefix = "Error doing request",
     signal?: AbortSignal,
   ) {
-    this.baseUrl = parseBaseUrl(options.address ?? DEFAULT_ADDR);
+    const baseUrl = parseBaseUrl(options.address ?? DEFAULT_ADDR);
     this.transport = createTransport(options);
+    // This also reports invalid headers now instead of at the first request.
+    const hasCredential = new Headers(buildHeaders(options)).has("authorization");
+    const local =
+      hasCredential || this.transport.proxy !== undefined ? undefined : findLocalServer(baseUrl);
+    this.baseUrl = local?.baseUrl ?? baseUrl;
     this.retries = options.retries ?? 0;
     const minSeconds = Math.max(0.5, options.minBackoffSeconds ?? 0);
     this.#backoff = {
       minMs: 1000 * minSeconds,
       maxMs: 1000 * Math.max(minSeconds, options.maxBackoffSeconds ?? 0),
     };
-    this.#options = options;
+    this.#options = local
+      ? { ...options, headers: { ...options.headers, Authorization: `Bearer ${local.token}` } }
+      : options;
     this.#failurePrefix = failure;
     this.#signal = signal;
-    // Report invalid headers now instead of at the first request.
-    buildHeaders(options);
   }
 
   /** Headers are rebuilt for each request, because the token file may have changed. */

@@ -271,3 +271,75 @@ test("from another address the routes of operators are closed until the configur
     assert.equal((await sendRequest(`${externalUrl}/loki/api/v1/labels`)).status, 200);
   });
 });
+
+test("/metrics names a tenant only to credentials that may see all of it", async () => {
+  const grants = {
+    scraper: 'read: ["lokits-metrics"]',
+    admin: 'admin: ["*"], write: ["*"]',
+    acme: "read: [acme]",
+    team: `read: ["*"], selectors: ['{app="b"}']`,
+    writer: 'write: ["*"]',
+  };
+  const tokens = Object.entries(grants).map(
+    ([name, grant]) => `{sha256: "${sha256(name)}", ${grant}}`,
+  );
+  const extraYaml = `auth_enabled: true\nauth: {tokens: [${tokens}]}\n`;
+  await withServer({ extraYaml }, async ({ url }) => {
+    const authorization = bearer("admin");
+    for (const tenant of ["acme", "bank"]) await sendPush(url, "line", { authorization, tenant });
+    await sendQuery(url, { authorization: bearer("acme") });
+    await sendRequest(`${url}/flush`, { authorization, method: "POST" });
+    const listTenants = async (name?: string, headers = {}) => {
+      const options = { authorization: name && bearer(name), headers };
+      const { text } = await sendRequest(`${url}/metrics`, options);
+      assert.match(text, /^loki_build_info/m);
+      return ["acme", "bank"].filter((tenant) => text.includes(tenant)).join();
+    };
+    assert.deepEqual(
+      await Promise.all(
+        [...Object.keys(grants), "wrong", undefined].map((name) => listTenants(name)),
+      ),
+      ["acme,bank", "acme,bank", "acme", "", "", "", ""],
+    );
+    assert.equal(await listTenants("acme", { "X-Prom-Label-Policy": 'acme:{app="b"}' }), "");
+  });
+});
+
+test("a loopback server with Loki's file answers only for local and allowed host names", async () => {
+  const local = "http_listen_address: 127.0.0.1";
+  for (const [server, expected] of [
+    [local, [200, 403, 403]],
+    [`${local}, allowed_hosts: [Logs.example]`, [200, 200, 403]],
+  ] as const)
+    await withServer({ server, extraYaml: "auth_enabled: false\n" }, async ({ url }) => {
+      const ask = async (Host: string) => (await sendQuery(url, { headers: { Host } })).status;
+      const hosts = ["localhost:3100", "logs.example:3100", "other.example:3100"];
+      assert.deepEqual(await Promise.all(hosts.map(ask)), expected);
+    });
+});
+
+test("only administrators see the text that is deleted, or that they searched for", async () => {
+  const extraYaml = `auth_enabled: false
+compactor: {retention_enabled: true}
+auth:
+  tokens:
+    - {sha256: "${sha256("admin")}", read: ["*"], admin: ["*"]}
+    - {sha256: "${sha256("reader")}", read: ["*"]}
+`;
+  await withServer({ extraYaml }, async ({ url }) => {
+    const send = (name: string, path: string, method = "GET") =>
+      sendRequest(`${url}/loki/api/v1/${path}`, { authorization: bearer(name), method });
+    const query = encodeURIComponent('{app="a"} |= "hunter2"');
+    const start = Math.floor(Date.now() / 1000) - 3600;
+    await send("admin", `query_range?query=${query}`);
+    assert.equal((await send("admin", `delete?query=${query}&start=${start}`, "POST")).status, 204);
+    for (const path of ["delete", "top_queries"]) {
+      assert.match((await send("admin", path)).text, /hunter2/);
+      const { text } = await send("reader", path);
+      assert.match(text, /visible to administrators/);
+      assert.doesNotMatch(text, /hunter2/);
+    }
+    assert.equal((await send("reader", "delete?for_querytime_filtering=true")).status, 403);
+    assert.doesNotMatch((await send("reader", `explain?query={app="a"}`)).text, /hunter2/);
+  });
+});

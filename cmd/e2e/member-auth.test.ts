@@ -180,19 +180,23 @@ test("with a cluster secret, -target=all serves a separate frontend, and the sec
   assert.match(ring.stdout, /all +ACTIVE/);
 });
 
-test("a cluster without a secret runs with a warning, and a member that restarts alone waits for a quorum", async () => {
+test("a cluster without a secret starts only in the mode open, and a member that restarts alone waits for a quorum", async () => {
   const roles = ["all-0", "all-1"];
+  await assert.rejects(
+    startMember("all-0", roles, AUTH),
+    new RegExp(`left with 1: .*gRPC 127.0.0.1:${grpcPort}, gossip .* cluster_auth.secret`),
+  );
+  const open = { ...AUTH, cluster_auth: { mode: "open" } };
   const members = await Promise.all(
     roles.map((name) =>
-      startMember(name, roles, AUTH, {
+      startMember(name, roles, open, {
         ruler: {
           evaluation: { mode: "remote", query_frontend: { address: `127.0.0.1:${grpcPort}` } },
         },
       }),
     ),
   );
-  const { url, log } = members[0]!;
-  assert.match(log(), new RegExp(`gRPC 127.0.0.1:${grpcPort}, gossip .* cluster_auth.secret`));
+  const { url } = members[0]!;
   await until(
     "both are active",
     async () =>
@@ -224,7 +228,7 @@ test("a cluster without a secret runs with a warning, and a member that restarts
   const zoned = {
     ingester: { lifecycler: { availability_zone: "a", ring: { zone_awareness_enabled: true } } },
   };
-  const alone = await startMember("all-0", roles, AUTH, zoned);
+  const alone = await startMember("all-0", roles, open, zoned);
   for (const { status, text } of [
     await sendPush(url, "lost", credentials("ops")),
     await sendQuery(url, credentials("ops")),
@@ -235,7 +239,7 @@ test("a cluster without a secret runs with a warning, and a member that restarts
   }
   await alone.stop("SIGKILL");
   // With a replication factor of 1, the member is a quorum by itself.
-  await startMember("all-0", roles, AUTH, { common: { replication_factor: 1 } });
+  await startMember("all-0", roles, open, { common: { replication_factor: 1 } });
   assert.equal((await sendPush(url, "scaled down", credentials("ops"))).status, 204);
   assert.match((await sendQuery(url, credentials("ops"))).text, /scaled down.*replicated/);
 });

@@ -58,7 +58,9 @@ test("a user logs in, keeps the session in new tabs and over a restart, and logs
   const { page } = await openPage(browser);
   const searchUrl = `${uiUrl}#q=${QUERY}`;
   await page.goto(searchUrl);
+  const login = page.waitForRequest(/auth\/login/);
   await page.getByRole("button", SIGN_IN_BUTTON).click();
+  assert.equal(new URL((await login).url()).search, "");
   // The next four steps use the provider's login and consent pages.
   await page.locator("[name=login]").fill("shop");
   await page.locator("[name=password]").fill("any");
@@ -68,6 +70,18 @@ test("a user logs in, keeps the session in new tabs and over a restart, and logs
   // Scripts cannot read the session cookie.
   assert.doesNotMatch(await page.evaluate(() => document.cookie), /lokits/);
   assert.match(await tailFrom(page, uiUrl), /a line of shop/);
+
+  // The other screens show nothing of the whole tenant, and no errors.
+  for (const [screen, text] of [
+    ["Server", "Only users who can read the whole tenant"],
+    ["Storage", "Retention covers the whole tenant"],
+    ["Deletes", "Deletes cover the whole tenant"],
+  ] as const) {
+    await page.goto(`${uiUrl}#screen=${screen.toLowerCase()}`);
+    await page.getByText(text).waitFor();
+    assert.doesNotMatch(await page.locator("main").innerText(), /since startup|X-Prom|bank/);
+  }
+  await page.goto(searchUrl);
 
   // A page on another port is the same site, so the browser attaches the cookie to its requests.
   const tab = await page.context().newPage();

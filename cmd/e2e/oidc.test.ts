@@ -154,7 +154,14 @@ test("logins and sessions work across replicas, and outlast an outage of the pro
     const getSession = () => fetch(`${url}/loki/api/v1/session`, { headers });
     const { name, tenants, selectors } = await (await getSession()).json();
     assert.deepEqual([name, tenants.read, selectors], ["ann", ["shop"], ['{team="shop"}']]);
+    const tailUrl = `${url.replace("http", "ws")}/loki/api/v1/tail?query={team="shop"}`;
+    const { origin, host } = new URL(UI_URL);
+    const options = { headers: { ...headers, Origin: origin, "X-Forwarded-Host": host } };
+    const tail = new WebSocket(tailUrl, options as unknown as string[]);
+    const closed = new Promise<CloseEvent>((resolve) => (tail.onclose = resolve));
+    await Promise.race([closed, new Promise((resolve) => (tail.onopen = resolve))]);
     const logout = await fetch(`${url}/auth/logout`, { method: "POST", headers });
+    assert.equal((await closed).reason, "the session has ended: sign in again");
     assert.equal(getFirstCookie(logout), "__Host-lokits_session=");
     assert.equal((await getSession()).status, 401);
   });
@@ -171,6 +178,7 @@ test("mistakes in the settings stop the start", async () => {
     [{ oidc: { session_secret: "short" } }, /session_secret has 5 characters/],
     [{ oidc: { scopes: ["email"] } }, /must include openid/],
     [{ oidc: { selectors: group.selectors } }, /oidc.selectors limit only oidc.read/],
+    [{ oidc: { issuer: "https://accounts.google.com", read: ["*"] } }, /every Google account/],
     [{ groups: [] }, /oidc gives no permissions/],
     [{ groups: [{ ...group, admin: ["shop"] }] }, /has selectors and admin/],
     [

@@ -51,6 +51,8 @@ export class HttpClient {
     const { cert, key } = this.tls();
     if ((cert === undefined) !== (key === undefined))
       throw new Error("tls_config needs both cert_file and key_file");
+    if (this.#readString("tls_config.min_version") === "TLS13")
+      throw new Error("tls_config.min_version TLS13 is not supported: enforce it on the server");
     const isBasic =
       this.#readString("basic_auth.username") !== "" ||
       this.#readString("basic_auth.username_file") !== "";

@@ -28,6 +28,8 @@ import { grpcModule, httpModule, INDEX_GATEWAY_MODULE, tracingModule } from "./m
 /** A running server process. */
 export interface App {
   readonly url: string;
+  /** The link that signs in the owner of a server with `--collect`. */
+  readonly ownerLink?: string | undefined;
   readonly logger: LineLogger;
   /** Resolves when an HTTP request asks the process to shut down. */
   readonly stopRequested: Promise<void>;
@@ -99,6 +101,7 @@ export async function startApp(
   await manager.start();
   return {
     url: server.instance.url,
+    ownerLink: server.instance.ownerLink,
     logger,
     stopRequested,
     leave: () => manager.leave(),

@@ -81,7 +81,7 @@ const KEYS_READ_BY_FILE: Readonly<Record<string, Readonly<Record<string, string>
   "cmd/server/auth/http-listener.ts": {
     auth: "open_paths",
     internal_server: "enable http_listen_address http_listen_port",
-    server: "admin_routes files_reload_period trusted_proxies",
+    server: "admin_routes allowed_hosts files_reload_period trusted_proxies",
   },
   "core/server/roles/compactor.ts": {
     compactor: "apply_retention_interval compaction_interval",

@@ -5,12 +5,12 @@
 
 import { existsSync } from "node:fs";
 import type { Config } from "../../core/config/config.ts";
-import { unsupportedProblems } from "../../core/config/ignored.ts";
 import { type LoadedConfig, type LoadOptions, loadConfig } from "../../core/config/load.ts";
 import type { PrintMode } from "../../core/config/print.ts";
 import { getFlushedAfterMs } from "../../core/config/read-only.ts";
 import { renderFlagsHelp } from "../../core/config/reference.ts";
 import { rolesOf, splitTargets, targetWarnings } from "../../core/config/targets.ts";
+import { unsupportedProblems } from "../../core/config/unsupported.ts";
 import type { IngesterSettings } from "../../core/ingest/ingester/settings.ts";
 import type { Schema } from "../../core/model/schema.ts";
 import type { Level } from "../../core/ports/logger.ts";
@@ -33,7 +33,7 @@ import { runtime } from "../platform/runtime.ts";
 import { readTextFile } from "../platform/text-file.ts";
 import { BUILD, formatVersion } from "../platform/version.ts";
 import { type ConfiguredStore, openConfigured } from "../stores/store-config.ts";
-import { openPortWarnings } from "./auth/open-ports.ts";
+import { checkMemberPorts } from "./auth/open-ports.ts";
 import { usesCurrentDefaults } from "./defaults-marker.ts";
 import { type ExistingBucket, examineExistingBucket } from "./existing-bucket.ts";
 import { chooseStorageDirectory, unreadLocalChunkWarnings } from "./legacy-data-location.ts";
@@ -109,7 +109,10 @@ export async function loadSettings(
     },
     locateData: chooseStorageDirectory,
     memoryBudgetBytes: chooseBudgetBytes(memoryLimit()),
-    check: (config) => [...findLimitProblems(config), ...unsupportedProblems(config)],
+    check: (config, isReadOnly) => [
+      ...findLimitProblems(config),
+      ...unsupportedProblems(config, { isReadOnly }),
+    ],
   };
   let loaded = await loadConfig(options);
   const verifyOnly = loaded.verify || loaded.listTargets || loaded.healthUrl !== undefined;
@@ -131,7 +134,7 @@ export async function loadSettings(
     ...(await checkRuler(loaded.config, { isVerifying: loaded.verify })),
     // Neither `-health` nor `--read-only` opens the ports for members.
     ...(loaded.healthUrl === undefined && loaded.readOnlyFolder === undefined
-      ? await openPortWarnings(loaded.config)
+      ? await checkMemberPorts(loaded.config)
       : []),
     ...(await unreadLocalChunkWarnings(loaded)),
   ];

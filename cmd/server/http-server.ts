@@ -58,6 +58,8 @@ export interface ServerDeps {
 
 export interface Server {
   readonly url: string;
+  /** The link that signs in the owner of a server with `--collect`. */
+  readonly ownerLink: string | undefined;
   readonly distributor: Distributor | undefined;
   /** Handles HTTP carried over gRPC. */
   readonly handleRpc: (request: Request, call: ServerCallContext) => Response | Promise<Response>;
@@ -84,7 +86,6 @@ export async function startHttpServer(
   const query = deps.frontend ?? querier;
   const listener = await prepareHttpListener(config, {
     tenants: settings.http,
-    zeroConfig: settings.zeroConfig,
     logger,
     meter: metrics,
     signal,
@@ -154,6 +155,7 @@ export async function startHttpServer(
   let stopped: Promise<void> | undefined;
   return {
     url: listening.url,
+    ownerLink: listener.ownerLink && listening.url + settings.http.pathPrefix + listener.ownerLink,
     distributor,
     handleRpc: (request, call) => grpcApp.fetch(request, identifyCaller(request, call)),
     handleQueued: (request) => queueApp.fetch(request, QUERY_QUEUE_CALLER),

@@ -14,13 +14,38 @@ test("enabling an unsupported setting fails startup with an error that names the
     ["server", "proxy_protocol_enabled", true, false],
     ["querier", "per_request_limits_enabled", true, false],
     ["limits_config", "policy_override_limits", { noisy: { max_streams_per_user: 1 } }, {}],
+    ["limits_config", "s3_sse_type", "SSE-KMS", ""],
+    ["compactor", "deletion_mode", "filter-only", "filter-and-delete"],
+    ["compactor_client", "tls_enabled", true, false],
+    ["compactor_grpc_client", "tls_min_version", "VersionTLS13", "VersionTLS12"],
+    ["compactor_grpc_client", "tls_cipher_suites", "TLS_AES_128_GCM_SHA256", ""],
+    ["frontend", "tail_tls_config", { tls_ca_path: "ca.pem" }, { tls_insecure_skip_verify: true }],
+    ["frontend_worker", "query_scheduler_grpc_client", { tls_enabled: true }, { rate_limit: 1 }],
+    ["server", "register_instrumentation", false, true],
+    [
+      "server",
+      "cluster_validation",
+      { grpc: { enabled: true } },
+      { grpc: { enabled: true, soft_validation: true } },
+    ],
   ] as const) {
     await assert.rejects(
       cluster.load("all", { [block]: { [key]: enabledValue } }),
-      new RegExp(`${block}.${key} is not supported`),
+      new RegExp(`${block}.${key}\\S* is not supported`),
     );
     await cluster.load("all", { [block]: { [key]: disabledValue } });
   }
+});
+
+test("an ignored protection is accepted without a warning if the effective setting gives it", async () => {
+  await using cluster = await inProcessCluster(["all"]);
+  const tls = { tls_enabled: true };
+  const { warnings } = await cluster.load("all", {
+    compactor: { deletion_mode: "filter-only" },
+    limits_config: { deletion_mode: "filter-only" },
+    frontend_worker: { grpc_client_config: tls, query_scheduler_grpc_client: tls },
+  });
+  assert.doesNotMatch(warnings.join("\n"), /(deletion_mode|tls_enabled).* no effect/);
 });
 
 test("internal_server serves /ready and nothing else, until the server stops", async () => {

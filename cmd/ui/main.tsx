@@ -3,6 +3,7 @@
 import { render } from "preact";
 import { listenToOtherTabs } from "./state/credentials.ts";
 import { loadView } from "./state/load-view.ts";
+import { restoreViewAfterLogin } from "./state/login-return.ts";
 import { onUrlChange } from "./state/view.ts";
 import { App } from "./view/app.tsx";
 import { installShortcuts } from "./view/shortcuts.ts";
@@ -19,6 +20,7 @@ import "./styles/screens.css";
 import "./styles/overview.css";
 import "./styles/narrow.css";
 
+restoreViewAfterLogin();
 void loadView();
 render(<App />, document.body);
 installShortcuts();

@@ -1,36 +1,11 @@
 /**
- * Reports settings that are ignored, deprecated or unsupported. Ignored keys are still parsed and
+ * Reports settings that are ignored or deprecated. Ignored keys are still parsed and
  * checked, so that Loki's files load unchanged.
  */
 import { groupBy } from "../model/maps.ts";
 import { Config } from "./config.ts";
 import { KEYS, type Key } from "./keys.ts";
 import { type Layer, sameValue, type Value } from "./value.ts";
-
-/**
- * The settings that cannot be ignored, because that would break every request or lift a
- * restriction. Each maps to advice on what to do instead.
- */
-const UNSUPPORTED: Readonly<Record<string, string>> = {
-  "server.proxy_protocol_enabled":
-    "turn off the PROXY protocol at the load balancer, and use X-Forwarded-For with server.trusted_proxies",
-  "querier.per_request_limits_enabled":
-    "X-Loki-Query-Limits would restrict nothing, so set query limits per tenant",
-  "limits_config.policy_override_limits":
-    "the limits of a policy would not be enforced, so set ingestion limits per tenant",
-};
-
-/**
- * Returns an error for each unsupported setting. These errors prevent a server from starting, but
- * do not affect commands that only read the storage settings.
- */
-export function unsupportedProblems(config: Config): readonly string[] {
-  return Object.entries(UNSUPPORTED).flatMap(([path, advice]) => {
-    const value = config.value(path);
-    if (value === undefined || isDefaultOrDisabled(KEYS.get(path)!, value)) return [];
-    return [`${path} is not supported and must be removed: ${advice}`];
-  });
-}
 
 /** Returns one warning for each reason why set keys are ignored, and one for each deprecated key. */
 export function ignoredAndDeprecatedWarnings(
@@ -59,13 +34,18 @@ export function ignoredAndDeprecatedWarnings(
  * Reports whether an explicit value asks for the key's feature. A default usually does not, because
  * a printed configuration contains all of them.
  */
-function requestsFeature(key: Key, value: Value, config: Config): boolean {
+export function requestsFeature(key: Key, value: Value, config: Config): boolean {
   const { path } = key;
   // Tables are compacted in their period's store, so only a different store needs a warning.
   if (path === "compactor.shared_store") {
     const periods = config.items("schema_config.configs");
     return value !== "" && periods.some(({ object_store: store }) => store !== value);
   }
+  // The setting that lokits reads instead may already say the same.
+  const replacement = path
+    .replace(/^compactor\.deletion_mode$/, "limits_config.deletion_mode")
+    .replace(/^(frontend_worker)\.query_\w+_grpc_client\.(?=tls_)/, "$1.grpc_client_config.");
+  if (replacement !== path && sameValue(value, config.value(replacement))) return false;
   // The settings of a disabled listener ask for nothing.
   if (path.startsWith("internal_server.") && !config.bool("internal_server.enable")) return false;
   // Reporting is on by default, but an explicit `true` asks for reports that are never sent.

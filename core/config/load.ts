@@ -58,7 +58,7 @@ export interface LoadOptions {
   /** The process's memory budget, from which the default server derives its limits. */
   readonly memoryBudgetBytes?: number;
   /** Additional validation by higher layers, such as of selectors. */
-  readonly check?: (config: Config) => readonly string[];
+  readonly check?: (config: Config, isReadOnly: boolean) => readonly string[];
 }
 
 export interface DataLocation {
@@ -161,7 +161,7 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
     return resolveLayers(
       readOnlyFolder ? makeReadOnly(given, readOnlyFolder) : given,
       inferred.layer,
-      options,
+      { ...options, isReadOnly },
     );
   };
   const { config, explicit, layers, warnings, problems } = resolveWithFile(file.layer);
@@ -254,7 +254,7 @@ interface ResolvedConfig {
 function resolveLayers(
   explicit: readonly Layer[],
   inferred: Layer,
-  { nowMs, folder, check }: LoadOptions,
+  { nowMs, folder, check, isReadOnly }: LoadOptions & { readonly isReadOnly: boolean },
 ): ResolvedConfig {
   const derived = deriveValues(new Config(explicit), folder);
   const aliases = resolveLegacyAliases(new Config([...explicit, derived.layer]));
@@ -264,7 +264,7 @@ function resolveLayers(
   const problems =
     derived.problems.length > 0
       ? derived.problems
-      : [...configProblems(config, nowMs), ...(check?.(config) ?? [])];
+      : [...configProblems(config, nowMs), ...(check?.(config, isReadOnly) ?? [])];
   return { config, explicit, layers, warnings: aliases.warnings, problems };
 }
 

@@ -95,9 +95,15 @@ testRejects("overrides: {}\noverrides: {}\n", 'line 2: key "overrides" already s
 
 test("keys without effect cause one warning for all tenants that set them", () => {
   const { warnings } = read(
-    "overrides: {a: {s3_sse_type: SSE-KMS}, b: {s3_sse_type: SSE-S3}, c: {s3_sse_type: '', max_query_series: 1}}",
+    "overrides: {a: {max_query_capacity: 0.5}, b: {max_query_capacity: 0.2}, c: {max_query_capacity: 0, max_query_series: 1}}",
   );
   assert.deepEqual(warnings, [
-    "overrides of a, b: limits_config.s3_sse_type has no effect: encryption is set for the whole store, in storage_config",
+    "overrides of a, b: limits_config.max_query_capacity has no effect: all queriers answer every tenant",
   ]);
+});
+
+test("a tenant's encryption is refused, unless the server only reads", () => {
+  const files = [{ name: "overrides.yaml", text: "overrides: {a: {s3_sse_type: SSE-KMS}}" }];
+  assert.throws(() => readOverrides(files), /tenant a: limits_config.s3_sse_type is not supported/);
+  assert.equal(readOverrides(files, { isReadOnly: true }).limits.size, 1);
 });

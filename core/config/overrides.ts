@@ -15,6 +15,7 @@ import {
   type Overrides,
   type PushLogOptions,
 } from "./override-values.ts";
+import { unsupportedProblems } from "./unsupported.ts";
 import { limitsProblems } from "./validate-limits.ts";
 import type { Item, Layer } from "./value.ts";
 import { findDuplicateKeys, readYaml, type YamlNode } from "./yaml.ts";
@@ -40,7 +41,10 @@ const GLOBAL_ONLY_KEYS: ReadonlyMap<string, string> = new Map([
  * Parses and merges override files; for each key, the last file wins. Throws a ConfigError with all
  * problems of the first invalid file.
  */
-export function readOverrides(files: readonly { name: string; text: string }[]): Overrides {
+export function readOverrides(
+  files: readonly { name: string; text: string }[],
+  { isReadOnly = false } = {},
+): Overrides {
   const merged = {
     limits: new Map<string, Layer>(),
     pushLogging: new Map<string, PushLogOptions>(),
@@ -48,7 +52,7 @@ export function readOverrides(files: readonly { name: string; text: string }[]):
   const warnings: string[] = [];
   let defaultPushLogging = DEFAULT_PUSH_LOG_OPTIONS;
   for (const { name, text } of files) {
-    const parser = new OverridesParser(merged, warnings);
+    const parser = new OverridesParser(merged, warnings, isReadOnly);
     parser.parseFile(text);
     defaultPushLogging = parser.defaultPushLogging ?? defaultPushLogging;
     if (parser.problems.length === 0) continue;
@@ -107,11 +111,14 @@ class OverridesParser {
   defaultPushLogging: PushLogOptions | undefined;
   readonly #merged: { limits: Map<string, Layer>; pushLogging: Map<string, PushLogOptions> };
   readonly #warnings: string[];
+  readonly #isReadOnly: boolean;
 
   constructor(
     merged: { limits: Map<string, Layer>; pushLogging: Map<string, PushLogOptions> },
     warnings: string[],
+    isReadOnly: boolean,
   ) {
+    this.#isReadOnly = isReadOnly;
     this.#merged = merged;
     this.#warnings = warnings;
   }
@@ -144,7 +151,10 @@ class OverridesParser {
       }
       const { layer, problems } = readBlock(item, LIMITS_BLOCK);
       this.problems.push(...problems);
-      for (const problem of limitsProblems(new Config([layer]))) {
+      const config = new Config([layer]);
+      const keys = Array.from(layer.keys(), (path) => KEYS.get(path)!);
+      const refusals = unsupportedProblems(config, { keys, isReadOnly: this.#isReadOnly });
+      for (const problem of [...limitsProblems(config), ...refusals]) {
         this.#addProblem(item, `invalid override for tenant ${tenant}: ${problem}`);
       }
       const earlierOverrides = this.#merged.limits.get(tenant) ?? [];

@@ -49,7 +49,7 @@ const IGNORED_SETTINGS_INTRO = `# Settings without effect
 ${GENERATED}
 
 lokits accepts these settings so that Loki's files load unchanged. Changing one from its default logs a warning with the reason,
-except for the [three that stop the start](../configuration.md#precedence-and-checks).
+except for [those that stop the start](../configuration.md#precedence-and-checks).
 \`block.*\` stands for everything in the block, and \`block.{a, b}\` for \`block.a\` and \`block.b\`. All others are in [Settings](settings.md).
 
 | Reason | Settings |

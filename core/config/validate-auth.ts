@@ -82,6 +82,18 @@ export function hasAuthentication(config: Config): boolean {
   );
 }
 
+/**
+ * Reports whether only the server's own account may read. Collected logs are often private to that
+ * account, so this is the case with `--collect`, unless the configuration says who else may read.
+ */
+export function isOwnerOnly(config: Config): boolean {
+  return (
+    config.list("collect.sources").length > 0 &&
+    !hasAuthentication(config) &&
+    config.text(CLIENT_AUTH) !== "RequireAndVerifyClientCert"
+  );
+}
+
 export function hasClusterSecret(config: Config): boolean {
   return CLUSTER_SECRETS.some((key) => config.text(key) !== "");
 }
@@ -284,6 +296,12 @@ function oidcProblems(config: Config): string[] {
       problems.push(`oidc.allowed_domains has ${quote(domain)}, want a domain such as example.org`);
   }
   const grantsEveryone = GRANTS.some((key) => config.list(`auth.oidc.${key}`).length > 0);
+  const isGoogle = /^https:\/\/accounts\.google\.com\/?$/.test(text("issuer"));
+  if (grantsEveryone && isGoogle && config.list("auth.oidc.allowed_domains").length === 0) {
+    problems.push(
+      "oidc gives its permissions to every Google account: set oidc.allowed_domains, or list addresses in groups with oidc.groups_claim: email",
+    );
+  }
   if (!grantsEveryone && config.items("auth.groups").length === 0) {
     problems.push("oidc gives no permissions: set groups, or oidc.read for everyone who logs in");
   }

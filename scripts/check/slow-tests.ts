@@ -100,6 +100,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "cmd/e2e/member-auth.test.ts",
   "cmd/e2e/metrics.test.ts",
   "cmd/e2e/otlp.test.ts",
+  "cmd/e2e/owner-access.test.ts",
   "cmd/e2e/private-files.test.ts",
   "cmd/e2e/recorded-api.test.ts",
   "cmd/e2e/recorded-boltdb.test.ts",

@@ -54,6 +54,9 @@ export interface ServerTls {
   readonly cert: Uint8Array;
   readonly key: Uint8Array;
   readonly clientCa?: Uint8Array | undefined;
+  readonly minVersion?: "TLSv1.2" | "TLSv1.3" | undefined;
+  /** Colon-separated OpenSSL names. */
+  readonly ciphers?: string | undefined;
 }
 
 /** Starts a gRPC server for the given handlers, and resolves once its port is bound. */
@@ -114,12 +117,19 @@ function createAuthInterceptor(authenticate: Authenticate): ServerInterceptor {
 
 function createCredentials(tls: ServerTls | undefined): ServerCredentials {
   if (tls === undefined) return ServerCredentials.createInsecure();
-  const { cert, key, clientCa } = tls;
-  return ServerCredentials.createSsl(
+  const { cert, key, clientCa, minVersion, ciphers } = tls;
+  const credentials = ServerCredentials.createSsl(
     clientCa === undefined ? null : toBuffer(clientCa),
     [{ cert_chain: toBuffer(cert), private_key: toBuffer(key) }],
     clientCa !== undefined,
   );
+  // `createSsl` takes neither option, but the server passes this object on to node:tls.
+  Object.assign(
+    credentials._getSecureContextOptions()!,
+    minVersion && { minVersion },
+    ciphers && { ciphers },
+  );
+  return credentials;
 }
 
 function register(

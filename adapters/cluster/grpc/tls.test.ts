@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { connect } from "node:tls";
 import { RPC_CODES } from "../../../core/ports/rpc.ts";
 import { TestCertificates, WITHOUT_OPENSSL } from "../../runtime/bun/testing/certificates.ts";
 import { type ClientTls, GrpcDialer } from "./dialer.ts";
@@ -57,6 +58,39 @@ test("server and client each reject a missing or untrusted certificate", {
     await assert.rejects(callEcho(undefined), rejected);
   } finally {
     await listener.stop(0);
+    rmSync(folder, { recursive: true });
+  }
+});
+
+test("the server enforces its minimum TLS version", { skip: WITHOUT_OPENSSL }, async () => {
+  const folder = mkdtempSync(join(tmpdir(), "lokits-grpc-"));
+  const read = (name: string) => readFileSync(join(folder, name));
+  const certificates = new TestCertificates(folder);
+  certificates.createAuthority("ours");
+  certificates.issue("member", "ours");
+  const acceptsTls12 = async (minVersion: "TLSv1.2" | "TLSv1.3") => {
+    const tls = { cert: read("member.pem"), key: read("member.key"), minVersion };
+    const listener = await listenGrpc({}, { hostname: "127.0.0.1", port: 0, ...SIZE_LIMITS, tls });
+    const port = Number(listener.address.split(":")[1]);
+    const ca = read("ours.pem");
+    const socket = connect({
+      host: "127.0.0.1",
+      port,
+      ca,
+      maxVersion: "TLSv1.2",
+      ALPNProtocols: ["h2"],
+    });
+    const isAccepted = await new Promise((resolve) => {
+      socket.once("secureConnect", () => resolve(true));
+      for (const event of ["error", "close"]) socket.on(event, () => resolve(false));
+    });
+    socket.destroy();
+    await listener.stop(0);
+    return isAccepted;
+  };
+  try {
+    assert.deepEqual([await acceptsTls12("TLSv1.2"), await acceptsTls12("TLSv1.3")], [true, false]);
+  } finally {
     rmSync(folder, { recursive: true });
   }
 });

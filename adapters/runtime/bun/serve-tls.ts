@@ -84,9 +84,16 @@ const DIRECT_ACCESS_MESSAGE = "this port is for the TLS listener of the same pro
 
 /** Returns the client's address rather than the proxy's. */
 export function getPeerAddress(request: Request, env: unknown): string | undefined {
+  return getPeer(request, env)?.address;
+}
+
+export function getPeer(
+  request: Request,
+  env: unknown,
+): Pick<TlsPeer, "address" | "port"> | undefined {
   return proxyByServerEnv.has(env as object)
-    ? findPeer(request, env)?.address
-    : (env as Connections).getPeerAddress(request)?.address;
+    ? findPeer(request, env)
+    : (env as Connections).getPeerAddress(request);
 }
 
 /** The verified certificate that the client showed when the connection was made. */

@@ -26,6 +26,7 @@ export interface TlsProxyConfig {
 
 export interface TlsPeer {
   readonly address: string;
+  readonly port: number;
   readonly certificate: ClientCertificate | undefined;
 }
 
@@ -109,7 +110,11 @@ export async function startTlsProxy({
       return;
     }
     const certificate = hasCertificate ? toClientCertificate(peerCertificate) : undefined;
-    forward(socket, { address: socket.remoteAddress ?? "", certificate });
+    forward(socket, {
+      address: socket.remoteAddress ?? "",
+      port: socket.remotePort ?? 0,
+      certificate,
+    });
   });
 
   function forward(client: TLSSocket, peer: TlsPeer): void {

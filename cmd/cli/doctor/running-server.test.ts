@@ -21,7 +21,11 @@ limits_config: {max_line_size: 10}`;
     const { code, stdout } = await lokits(["doctor", "--addr", url]);
     assert.equal(code, 1);
     assert.match(stdout, /^error +query .*status 401.*\n +fix: pass valid credentials/m);
-    assert.match(stdout, /^warning metrics .*lines were rejected.*line_too_long/m);
+    // Only a credential sees the metrics of a tenant.
+    assert.doesNotMatch(stdout, /line_too_long/);
+    const header = `--header=Authorization: ${authorization}`;
+    const signedIn = await lokits(["doctor", "--addr", url, header]);
+    assert.match(signedIn.stdout, /^warning metrics .*lines were rejected.*line_too_long/m);
     assert.match(stdout, /correct the sender, or change limits_config.max_line_size/);
   });
 });

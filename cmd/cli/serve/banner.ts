@@ -1,22 +1,26 @@
 /** The banner that `lokits serve` prints when it starts with the default setup. */
-import { existsSync } from "node:fs";
+import { existsSync, fstatSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
 import { readCollectSources } from "../../../core/config/collect-sources.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { acceptsJwt, hasAuthentication } from "../../../core/config/validate-auth.ts";
+import { AT_EVERY_LEVEL } from "../../../core/ports/logger.ts";
+import type { App } from "../../server/app.ts";
 import type { AppSettings } from "../../server/config.ts";
 
 /**
  * Prints the server's URL and data directory, and example commands for pushing and querying a first
  * line.
  */
-export function printBanner(url: string, { dataDir, storage, loaded }: AppSettings): void {
+export function printBanner(app: App, { dataDir, storage, loaded }: AppSettings): void {
+  const { url } = app;
   const { folder, remote, name } = storage.stores[0]!;
   const storeLine =
     folder === resolve(dataDir, "chunks")
       ? ""
       : `\nChunks and index are in ${folder ?? remote ?? name}`;
-  const webUiLine = loaded.config.bool("page.enabled") ? `\n  Web UI:\n    ${url}/` : "";
+  const link = getPrintableLink(app) ?? `${url}/`;
+  const webUiLine = loaded.config.bool("page.enabled") ? `\n  Web UI:\n    ${link}` : "";
   // This is the CLI's default address, which needs no flag.
   const address = url === "http://127.0.0.1:3100" ? "" : ` --addr ${url}`;
   const access = accessOptions(loaded.config);
@@ -51,6 +55,20 @@ ${webUiLine}
   Find it:
     ${commandName()} query '{app="hello"}'${address}${access.lokits}
 `);
+}
+
+/** Gives the owner's link to a server that prints no banner. */
+export function logOwnerLink(app: App, { loaded }: AppSettings): void {
+  const link = getPrintableLink(app);
+  if (link !== undefined && loaded.config.bool("page.enabled"))
+    app.logger.log("info", "open this link to sign in to the web UI", { link }, AT_EVERY_LEVEL);
+}
+
+/** The link is a credential, so it is kept out of a file that other accounts can read. */
+function getPrintableLink({ ownerLink }: App): string | undefined {
+  if (ownerLink === undefined || process.platform === "win32") return ownerLink;
+  const output = fstatSync(2);
+  return output.isFile() && (output.mode & 0o044) !== 0 ? undefined : ownerLink;
 }
 
 /** Returns the command with which the user can run lokits from another shell. */

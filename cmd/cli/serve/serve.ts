@@ -14,7 +14,7 @@ import { startGateway } from "../../server/cluster/gateway.ts";
 import { type AppSettings, loadSettings, type VerifyOnlySettings } from "../../server/config.ts";
 import { findStartProblems } from "../../server/verify-config.ts";
 import { print } from "../../terminal/output.ts";
-import { printBanner } from "./banner.ts";
+import { logOwnerLink, printBanner } from "./banner.ts";
 
 export const command = defineCommand({
   meta: {
@@ -67,7 +67,8 @@ export async function serve(
       throw error;
     });
   } else if (settings.zeroConfig && !isGateway && settings.logFormat !== "json")
-    printBanner(app.url, settings);
+    printBanner(app, settings);
+  else logOwnerLink(app, settings);
   app.logger.log("info", "lokits started", {
     url: app.url,
     startup_ms: Math.round(performance.now() - started),

@@ -3,9 +3,8 @@
  * with calls to other members, and provides the keys that encrypt gossip. Calls without a token are
  * rejected only if the mode is "enforce".
  *
- * A single process that authenticates its users but has no cluster secret generates a random
- * secret, which closes its gRPC and gossip ports to all other processes. The ports open if a peer
- * is discovered later.
+ * A single process that restricts its readers but has no cluster secret generates a random secret,
+ * which closes its gRPC and gossip ports to all other processes.
  */
 
 import { readFile } from "node:fs/promises";
@@ -17,7 +16,11 @@ import { Keyring } from "../../../core/cluster/memberlist/keyring.ts";
 import { ClusterSecret, MEMBER_HEADER } from "../../../core/cluster/rpc/cluster-secret.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { splitTargets } from "../../../core/config/targets.ts";
-import { hasAuthentication, hasClusterSecret } from "../../../core/config/validate-auth.ts";
+import {
+  hasAuthentication,
+  hasClusterSecret,
+  isOwnerOnly,
+} from "../../../core/config/validate-auth.ts";
 import { toHex } from "../../../core/lib/bytes/text.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -31,11 +34,6 @@ export interface ClusterAuth {
   requiresToken(): boolean;
   /** The keys and the mode for encrypting gossip. Empty if the secret does not apply to gossip. */
   readonly gossip: Pick<EnvelopeSettings, "keyring" | "mode">;
-  /**
-   * Call when other members are discovered. If the gRPC and gossip ports were closed only because
-   * the process appeared to run alone, this opens them and returns true.
-   */
-  openPortsToPeers(): boolean;
 }
 
 const NO_SECRET: ClusterAuth = {
@@ -43,7 +41,6 @@ const NO_SECRET: ClusterAuth = {
   verify: () => false,
   requiresToken: () => false,
   gossip: {},
-  openPortsToPeers: () => false,
 };
 
 const authByConfig = new WeakMap<Config, Promise<ClusterAuth>>();
@@ -68,23 +65,15 @@ async function createClusterAuth(config: Config): Promise<ClusterAuth> {
   const text = usesRandomSecret ? toHex(runtime.random.bytes(32)) : await readSecret(config);
   const secret = new ClusterSecret(text, runtime.clock);
   const keyring = await Keyring.fromKeys(secret.gossipKeys(), runtime.random);
-  let mode = config.text("cluster_auth.mode") as EncryptionMode;
+  const mode = config.text("cluster_auth.mode") as EncryptionMode;
   // A random secret is not applied to a port that mutual TLS already protects.
   const coversGrpc = !(usesRandomSecret && hasGrpcMtls(config));
   const coversGossip = !(usesRandomSecret && hasGossipMtls(config));
-  // Peers cannot know a random secret, so its tokens are dropped once the ports open.
-  const usesTokens = () => !usesRandomSecret || mode === "enforce";
   return {
-    headers: () => (usesTokens() ? { [MEMBER_HEADER]: secret.token() } : {}),
-    verify: (token) => usesTokens() && secret.verify(token),
+    headers: () => ({ [MEMBER_HEADER]: secret.token() }),
+    verify: (token) => secret.verify(token),
     requiresToken: () => coversGrpc && mode === "enforce",
     gossip: coversGossip ? { keyring, mode: () => mode } : {},
-    openPortsToPeers: () => {
-      if (!usesRandomSecret || mode !== "enforce") return false;
-      // In this mode the process sends plaintext and accepts callers without the secret.
-      mode = "accept";
-      return true;
-    },
   };
 }
 
@@ -93,17 +82,17 @@ async function readSecret(config: Config): Promise<string> {
   return file === "" ? config.text("cluster_auth.secret") : await readFile(file, "utf8");
 }
 
-/**
- * Whether the gRPC and gossip ports reject other processes until a peer appears in `join_members`,
- * Consul or etcd. This is the default for `-target=all` with authentication but without a cluster
- * secret.
- */
+/** Whether the gRPC and gossip ports of `-target=all` reject all other processes. */
 export function closesPortsWhileAlone(config: Config): boolean {
+  return lacksClusterSecret(config) && splitTargets(config.text("target")).includes("all");
+}
+
+/** Whether the HTTP port restricts readers, while `cluster_auth` says nothing about the others. */
+export function lacksClusterSecret(config: Config): boolean {
   return (
-    hasAuthentication(config) &&
+    (hasAuthentication(config) || isOwnerOnly(config)) &&
     !hasClusterSecret(config) &&
-    config.text("cluster_auth.mode") !== "open" &&
-    splitTargets(config.text("target")).includes("all")
+    config.text("cluster_auth.mode") !== "open"
   );
 }
 

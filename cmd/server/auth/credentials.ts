@@ -116,7 +116,7 @@ async function readUser(item: Item, index: number, read: ReadText): Promise<User
 }
 
 /** Tokens are stored as a fast digest, which is safe only if they are too long to guess. */
-const MIN_TOKEN_LENGTH = 20;
+export const MIN_TOKEN_LENGTH = 20;
 
 async function readToken(item: Item, index: number, read: ReadText): Promise<StoredToken> {
   const hex = String(item["sha256"]);

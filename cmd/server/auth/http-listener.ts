@@ -14,7 +14,7 @@ import { assertTls, type HandshakeErrorHandler } from "../../../adapters/runtime
 import { MEMBER_HEADER } from "../../../core/cluster/rpc/cluster-secret.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { ListenerBlock } from "../../../core/config/tls.ts";
-import { hasAuthentication } from "../../../core/config/validate-auth.ts";
+import { hasAuthentication, isOwnerOnly } from "../../../core/config/validate-auth.ts";
 import { toHex } from "../../../core/lib/bytes/text.ts";
 import { isLoopback, parseNetwork } from "../../../core/lib/net/addresses.ts";
 import type { HttpListener, ListenOptions } from "../../../core/ports/http-server.ts";
@@ -39,13 +39,12 @@ import { getClusterAuth } from "./cluster-auth.ts";
 import { CredentialLoader } from "./credentials.ts";
 import { describeTlsSettings, isTlsEnabled, readListenerTls } from "./listener-tls.ts";
 import { openOidc } from "./oidc.ts";
+import { OwnerAccess } from "./owner-access.ts";
 import { passwords } from "./passwords.ts";
 import { RpcCaller } from "./rpc-caller.ts";
 
 export interface HttpListenerDeps {
   readonly tenants: TenantSettings;
-  /** Whether the server was started without a configuration file. */
-  readonly zeroConfig: boolean;
   readonly logger: Logger;
   readonly meter: Meter;
   /** Stops the reloading of files. */
@@ -56,8 +55,10 @@ export interface HttpListenerDeps {
 export interface ListenerSetup {
   /** The middleware that authenticates and authorizes each request. */
   readonly authMiddleware: AuthMiddleware;
-  /** The routes of OpenID Connect login, if it is configured. */
+  /** The routes of OpenID Connect login or of the owner's link, if there is either. */
   readonly loginRoutes: readonly Route[];
+  /** The path and query of the link that signs in the owner of a server with `--collect`. */
+  readonly ownerLink: string | undefined;
   /**
    * Opens the main listener and, if enabled, the internal one, and starts reloading certificate and
    * credential files. A listener uses TLS if a certificate is configured for it. `pathPrefix` is
@@ -84,21 +85,16 @@ export async function prepareHttpListener(
     : undefined;
   const oidc = await openOidc(config);
   const memberAuth = await getClusterAuth(config);
-  const address = config.text("server.http_listen_address");
-  const isLocalOnly =
-    deps.zeroConfig &&
-    authenticator === undefined &&
-    (address === "localhost" || isLoopback(address));
+  const owner = isOwnerOnly(config) ? await OwnerAccess.open(config) : undefined;
   const authMiddleware = createAuthMiddleware({
     ...(authenticator === undefined ? {} : { authenticator }),
+    owner,
     sessions: oidc?.sessions,
     tenants: deps.tenants,
     openPaths: config.list("auth.open_paths"),
     adminRoutes: config.text("server.admin_routes") as AdminRoutes,
     trustedProxies: config.list("server.trusted_proxies").map((text) => parseNetwork(text)!),
-    // Restricting the Host header protects a local server without authentication from DNS
-    // rebinding.
-    hostNames: isLocalOnly ? [hostname().toLowerCase(), ...CONTAINER_HOSTS] : undefined,
+    hostNames: listHostNames(config),
     // `env` is an RpcCaller if the request was tunneled over gRPC.
     getPeer: (request, env) => (env instanceof RpcCaller ? env.peer : getPeerAddress(request, env)),
     getCertificate: (request, env) =>
@@ -115,7 +111,11 @@ export async function prepareHttpListener(
       : withKeysInError(describeListenSettings(config, block), () => listen(options));
   return {
     authMiddleware,
-    loginRoutes: oidc ? loginRoutes({ ...oidc, logger, meter }) : [],
+    loginRoutes: [
+      ...(oidc ? loginRoutes({ ...oidc, logger, meter }) : []),
+      ...(owner ? [owner.createLinkRoute()] : []),
+    ],
+    ownerLink: owner?.link,
     listen: async (options, pathPrefix = "") => {
       const server = await open("server", options);
       let internal: HttpListener | undefined;
@@ -129,12 +129,14 @@ export async function prepareHttpListener(
         await server.stop(0);
         throw error;
       }
+      const withdraw = owner?.announce(server.url, logger);
       const periodMs = config.ms("server.files_reload_period");
       void reloadEvery(reloaders, { periodMs, clock, signal });
       return {
         url: server.url,
         connections: () => server.connections(),
         stop: async (waitMs) => {
+          withdraw?.();
           await Promise.all([server.stop(waitMs), internal?.stop(waitMs)]);
         },
       };
@@ -167,6 +169,21 @@ function createInternalListenOptions(
       return main.fetch(new Request(url.href, { method, headers }), env);
     },
   };
+}
+
+/**
+ * Returns the names that the Host header may have, or undefined for any name. The check protects a
+ * local server without authentication from DNS rebinding, as a certificate does with TLS.
+ */
+function listHostNames(config: Config): string[] | undefined {
+  const allowed = config.list("server.allowed_hosts");
+  const address = config.text("server.http_listen_address");
+  const isExposed =
+    (address === "localhost" || isLoopback(address)) &&
+    !hasAuthentication(config) &&
+    !isTlsEnabled(config);
+  if (!isExposed && allowed.length === 0) return undefined;
+  return [hostname(), ...allowed, ...CONTAINER_HOSTS].map((name) => name.toLowerCase());
 }
 
 /**

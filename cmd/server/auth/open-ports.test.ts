@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { loadConfig } from "../../../core/config/load.ts";
 import { sortByAdvertisePreference } from "../cluster/member-address.ts";
-import { openPortWarnings, unauthenticatedPorts } from "./open-ports.ts";
+import { checkMemberPorts, unauthenticatedPorts } from "./open-ports.ts";
 
 const AUTH_FLAGS = "-auth.jwt.issuer=http://127.0.0.1 -auth.jwt.audience=a";
 /**
@@ -43,9 +43,32 @@ test("unauthenticatedPorts() lists the ports that a configuration leaves open", 
   }
 });
 
-test("the warning names the ports and the setting", async () => {
-  const [warning] = await openPortWarnings(await configFromFlags(AUTH_WITH_PEER_FLAGS));
-  assert.match(warning!, /gRPC 0.0.0.0:9095, gossip 0.0.0.0:7946; set cluster_auth.secret/);
+test("a member that restricts its readers is refused while its member ports are open", async () => {
+  const check = async (flags: string) => checkMemberPorts(await configFromFlags(flags));
+  for (const flags of [
+    AUTH_WITH_PEER_FLAGS,
+    `${AUTH_FLAGS} -target=querier -ring.store=memberlist`,
+    "-collect=app.log -memberlist.join=127.0.0.1:1",
+  ])
+    await assert.rejects(
+      check(flags),
+      /gRPC 0.0.0.0:9095, gossip 0.0.0.0:7946: set cluster_auth.secret/,
+    );
+  const grpcTls = "-server.grpc-tls-client-auth=RequireAndVerifyClientCert";
+  await assert.rejects(check(`${AUTH_WITH_PEER_FLAGS} ${grpcTls}`), /on gossip/);
+  await assert.rejects(
+    check(`${AUTH_FLAGS} -ring.store=consul -consul.hostname=127.0.0.1:1`),
+    /on gRPC/,
+  );
+  for (const flags of [
+    SECRET_FLAG,
+    "-cluster-auth.mode=open",
+    `${grpcTls} -memberlist.tls-enabled -memberlist.tls-ca-path=ca.pem`,
+  ])
+    assert.deepEqual(await check(`${AUTH_WITH_PEER_FLAGS} ${flags}`), []);
+  assert.deepEqual(await check("-memberlist.join=127.0.0.1:1"), []);
+  const [warning] = await check(`${AUTH_WITH_PEER_FLAGS} ${SECRET_FLAG} -cluster-auth.mode=send`);
+  assert.match(warning!, /set cluster_auth.mode to enforce/);
 });
 
 test("ineffective auth settings are rejected by name", async () => {
@@ -78,7 +101,7 @@ test("a seed node with replication that would reject its peers logs a warning th
     const config = await configFromFlags(
       `${AUTH_FLAGS} -distributor.replication-factor=${replicationFactor} ${flags}`,
     );
-    return (await openPortWarnings(config)).join();
+    return (await checkMemberPorts(config)).join();
   };
   for (const seedFlag of ["-ring.store=memberlist", "-memberlist.join=127.0.0.1"]) {
     assert.match(await warnings(3, seedFlag), /refuses peers.*cluster_auth.mode: open/);

@@ -1,18 +1,27 @@
 /**
  * Finds the ports (HTTP, gRPC, gossip) that a configuration leaves open to unauthenticated callers,
- * and builds the startup warnings about them. "Member ports" are the gRPC and gossip ports that
- * other cluster members connect to.
+ * and refuses a cluster member that would expose its logs on them. "Member ports" are the gRPC and
+ * gossip ports that other cluster members connect to.
  */
 
 import type { Config } from "../../../core/config/config.ts";
 import { rolesOf, splitTargets } from "../../../core/config/targets.ts";
-import { hasAuthentication, hasClusterSecret } from "../../../core/config/validate-auth.ts";
+import {
+  hasAuthentication,
+  hasClusterSecret,
+  isOwnerOnly,
+} from "../../../core/config/validate-auth.ts";
 import { isLoopback } from "../../../core/lib/net/addresses.ts";
 import { RING_KEYS, type RingName } from "../../../core/ports/ring.ts";
 import { findRingBackend, sharesRings } from "../../../core/server/settings/ring-settings.ts";
 import { formatHostPort } from "../cluster/member-address.ts";
 import { gossipBindHosts, includesPeer, resolveSeeds } from "../cluster/seeds.ts";
-import { closesPortsWhileAlone, hasGossipMtls, hasGrpcMtls } from "./cluster-auth.ts";
+import {
+  closesPortsWhileAlone,
+  hasGossipMtls,
+  hasGrpcMtls,
+  lacksClusterSecret,
+} from "./cluster-auth.ts";
 
 export interface OpenPort {
   readonly protocol: "HTTP" | "gRPC" | "gossip";
@@ -31,7 +40,12 @@ export interface OpenPort {
 export async function unauthenticatedPorts(config: Config): Promise<OpenPort[]> {
   const memberPorts = (await runsAloneWithClosedPorts(config)) ? [] : listOpenMemberPorts(config);
   const clientAuth = config.text("server.http_tls_config.client_auth_type");
-  if (hasAuthentication(config) || clientAuth === "RequireAndVerifyClientCert") return memberPorts;
+  if (
+    hasAuthentication(config) ||
+    isOwnerOnly(config) ||
+    clientAuth === "RequireAndVerifyClientCert"
+  )
+    return memberPorts;
   const http = describeListener(
     config.text("server.http_listen_address"),
     config.number("server.http_listen_port"),
@@ -43,15 +57,23 @@ export async function unauthenticatedPorts(config: Config): Promise<OpenPort[]> 
 }
 
 /**
- * Returns the warnings for startup and `-verify-config`. There are none if no authentication is
- * configured at all.
+ * Throws if this process restricts its readers, but other processes could read through its member
+ * ports. Otherwise returns the warnings for startup and `-verify-config`.
  */
-export async function openPortWarnings(config: Config): Promise<string[]> {
-  if (!hasAuthentication(config) && !hasClusterSecret(config)) return [];
-  const warning = memberPortsWarning(config);
-  if (warning === undefined) return [];
+export async function checkMemberPorts(config: Config): Promise<string[]> {
+  const ports = listOpenMemberPorts(config);
+  if (ports.length === 0) return [];
+  const names = ports.map(({ protocol, address }) => `${protocol} ${address}`).join(", ");
+  if (hasClusterSecret(config))
+    return [`callers without the cluster secret are still served on ${names}; ${ports[0]!.fix}`];
+  if (!lacksClusterSecret(config)) return [];
   if (await runsAloneWithClosedPorts(config)) return closedSeedWarnings(config);
-  return [closesPortsWhileAlone(config) ? `once this process has peers, ${warning}` : warning];
+  const reason = hasAuthentication(config) ? "auth" : "--collect";
+  throw new Error(
+    `with ${reason}, a cluster member must authenticate the others, or anyone can read all logs on ${names}: ` +
+      "set cluster_auth.secret or cluster_auth.secret_file on every member, use mutual TLS, or set cluster_auth.mode: open if the network protects these ports. " +
+      "For a single process, set the ring's kvstore.store to inmemory",
+  );
 }
 
 /**
@@ -62,20 +84,10 @@ function closedSeedWarnings(config: Config): string[] {
   const factor = config.number("ingester.lifecycler.ring.replication_factor");
   if (factor <= 1) return [];
   return [
-    `replication_factor is ${factor}, but with an auth block and no other member in memberlist.join_members this is a single process: it refuses peers and serves alone. ` +
-      "For a cluster, list another member in memberlist.join_members, set cluster_auth.secret on every member, or set cluster_auth.mode: open. " +
+    `replication_factor is ${factor}, but with no cluster secret and no other member in memberlist.join_members this is a single process: it refuses peers and serves alone. ` +
+      "For a cluster, set cluster_auth.secret on every member, or set cluster_auth.mode: open. " +
       "For a single process, set replication_factor: 1",
   ];
-}
-
-/**
- * Returns a warning that lists the gRPC and gossip ports without a secret or mutual TLS, if any.
- */
-export function memberPortsWarning(config: Config): string | undefined {
-  const ports = listOpenMemberPorts(config);
-  if (ports.length === 0) return undefined;
-  const names = ports.map(({ protocol, address }) => `${protocol} ${address}`).join(", ");
-  return `these ports serve callers without authentication, which exposes the logs of all tenants: ${names}; ${ports[0]!.fix}`;
 }
 
 async function runsAloneWithClosedPorts(config: Config): Promise<boolean> {

@@ -27,8 +27,6 @@ import { usesSchedulerRing } from "../../../core/server/settings/queue-config.ts
 import { isSelfContained, sharesRings } from "../../../core/server/settings/ring-settings.ts";
 import type { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { closesPortsWhileAlone, getClusterAuth } from "../auth/cluster-auth.ts";
-import { memberPortsWarning } from "../auth/open-ports.ts";
 import type { AppSettings } from "../config.ts";
 import type { Gossip } from "./gossip.ts";
 import { createGrpcDialer, serveGrpc } from "./grpc.ts";
@@ -60,13 +58,6 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
   const { config } = settings.loaded;
   const { logger, roles } = deps;
   const hasSharedRings = roles.length > 0 && sharesRings(config);
-  const auth = await getClusterAuth(config);
-  const peersFound = () => {
-    const didOpenPorts = auth.openPortsToPeers();
-    if (!didOpenPorts) return;
-    const warning = memberPortsWarning(config);
-    if (warning) logger.log("warn", `this process has peers, so ${warning}`);
-  };
   const history =
     hasSharedRings && roles.includes("ingester")
       ? new PeerHistory(config, openPeerMarker(config, logger), logger)
@@ -75,7 +66,7 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
   let stores: RingStores | undefined;
   if (hasSharedRings) {
     const { openRingStores } = await import("./ring-stores.ts");
-    stores = await openRingStores(config, { ...deps, peersFound }, mayStartAlone);
+    stores = await openRingStores(config, deps, mayStartAlone);
   }
   const gossip = stores?.gossip;
   const rings = createRings(
@@ -87,14 +78,6 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
       openTokensFile: (path) => openTokensFile(path, logger),
     },
   );
-  if (stores !== undefined && closesPortsWhileAlone(config)) {
-    watchForPeers(rings, peersFound);
-    if (auth.requiresToken())
-      logger.log(
-        "info",
-        "single process with an auth block: other members need cluster_auth.secret, or cluster_auth.mode: open, to join it",
-      );
-  }
   // A lifecycler registers this process in one ring and sends its heartbeats. The ingester joins
   // its ring separately, after the WAL replay.
   const lifecyclers = ringsToJoin(settings, roles).map((name) => rings.lifecycler(name));
@@ -122,19 +105,6 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
       await stores?.close();
     },
   };
-}
-
-/**
- * Runs the callback when another ingester appears in the ring. Unauthenticated processes cannot
- * join while the member ports are closed, so such a peer joined through Consul, etcd or mutual TLS.
- */
-function watchForPeers(rings: Rings, onPeerFound: () => void): void {
-  const ring = rings.ring("ingester");
-  const check = () => {
-    if (ring.instances().some(({ id }) => id !== rings.lifecycler("ingester").id)) onPeerFound();
-  };
-  ring.watch(check);
-  check();
 }
 
 function updateClusterGauges(meter: Meter, rings: Rings, gossip: Gossip | undefined): void {

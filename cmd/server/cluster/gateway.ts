@@ -48,7 +48,6 @@ export async function startGateway(settings: AppSettings): Promise<App> {
   const { signal } = shutdown;
   const listener = await prepareHttpListener(config, {
     tenants: settings.http,
-    zeroConfig: settings.zeroConfig,
     logger,
     meter,
     signal,

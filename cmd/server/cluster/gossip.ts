@@ -29,7 +29,7 @@ import { runtime } from "../../platform/runtime.ts";
 import { getClusterAuth } from "../auth/cluster-auth.ts";
 import { readGossipTls } from "./gossip-tls.ts";
 import { detectWildcardHost, formatHostPort, sortByAdvertisePreference } from "./member-address.ts";
-import { includesPeer, resolveSeeds } from "./seeds.ts";
+import { resolveSeeds } from "./seeds.ts";
 
 export interface Gossip {
   /** This process as a participant in the gossip. */
@@ -47,8 +47,6 @@ export interface GossipDeps {
   readonly meter: Meter;
   /** Stops the attempts to join. */
   readonly signal: AbortSignal;
-  /** Called whenever `join_members` resolves to another process, before it is contacted. */
-  readonly peersFound?: () => void;
 }
 
 /** The memberlist protocol versions that Loki uses, followed by its unused delegate versions. */
@@ -169,7 +167,7 @@ const PRIVATE_IPV4 =
 async function joinCluster(
   config: Config,
   member: GossipMember,
-  { logger, signal, ownAddress, peersFound }: GossipDeps & { readonly ownAddress: string },
+  { logger, signal, ownAddress }: GossipDeps & { readonly ownAddress: string },
 ): Promise<void> {
   const seeds = config.list("memberlist.join_members");
   if (seeds.length === 0) return;
@@ -177,7 +175,6 @@ async function joinCluster(
     resolveSeeds: async () => {
       const { addresses, failures } = await resolveSeeds(config);
       if (addresses.length === 0 && failures.length > 0) throw failures[0];
-      if (await includesPeer(config, addresses)) peersFound?.();
       return addresses.filter((address) => address !== ownAddress);
     },
     join: (addresses) => member.join(addresses),

@@ -10,6 +10,7 @@ import { handleUnary } from "../../../core/cluster/rpc/call.ts";
 import { MEMBER_HEADER } from "../../../core/cluster/rpc/cluster-secret.ts";
 import { HEALTH } from "../../../core/cluster/rpc/methods.ts";
 import type { Config } from "../../../core/config/config.ts";
+import { tlsCiphers, toOpenSslVersion } from "../../../core/config/tls.ts";
 import type { MemoryHolder } from "../../../core/lib/concurrency/memory-budget.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
@@ -108,7 +109,10 @@ export async function readGrpcServerTls(config: Config) {
   if ((requiresClientCert || cert || key) && !(cert && key))
     throw new Error(`${block} needs both cert_file and key_file`);
   const clientCa = requiresClientCert ? ca : undefined;
-  return cert === undefined || key === undefined ? undefined : { cert, key, clientCa };
+  if (cert === undefined || key === undefined) return undefined;
+  const minVersion = toOpenSslVersion(config.text("server.tls_min_version"));
+  const ciphers = tlsCiphers(config.text("server.tls_cipher_suites"))?.join(":");
+  return { cert, key, clientCa, minVersion, ciphers };
 }
 
 /**

@@ -67,7 +67,6 @@ test("requests to Consul are timed", async () => {
     meter,
     logger: NOOP_LOGGER,
     signal: AbortSignal.abort(),
-    peersFound() {},
   });
   await stores.close();
   assert.match(

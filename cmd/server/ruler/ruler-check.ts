@@ -49,6 +49,14 @@ export async function checkRuler(config: Config, { isVerifying = false } = {}): 
       );
     }
     const { keysWithoutEffect } = await import("../../../core/ruler/send/remote-write-keys.ts");
+    for (const { name, endpoint } of writeTargets) {
+      const key = keysWithoutEffect(endpoint.http).find(
+        (key) => key.endsWith("min_version") && endpoint.http[key] === "TLS13",
+      );
+      if (key === undefined) continue;
+      const text = `ruler.remote_write.clients.${name}.${key} TLS13 is not supported: enforce it on the server`;
+      throw new ConfigError("values", text, [{ text }]);
+    }
     return writeTargets.flatMap(({ name, endpoint }) =>
       keysWithoutEffect(endpoint.http).map(
         (key) => `ruler.remote_write.clients.${name}.${key} has no effect`,

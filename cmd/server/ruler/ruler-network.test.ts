@@ -251,8 +251,9 @@ test("unsupported or ineffective remote write client settings are reported at st
       /needs client_id and token_url/,
     );
     await assert.rejects(check({ sigv4: {}, bearer_token: "t" }), /at most one of/);
+    await assert.rejects(check({ tls_config: { min_version: "TLS13" } }), /TLS13 is not supported/);
     assert.match(
-      String(await check({ tls_config: { min_version: "TLS13" } })),
+      String(await check({ tls_config: { min_version: "TLS12" } })),
       /min_version has no effect/,
     );
     assert.deepEqual(

@@ -15,7 +15,7 @@ import {
   requestDelete,
   undoDelete,
 } from "../state/deletes.ts";
-import { hasAccess, hasMultipleTenants, settingToEnable } from "../state/session.ts";
+import { hasAccess, hasMultipleTenants, session, settingToEnable } from "../state/session.ts";
 import { formatRange, nowNs, parseRange, resolveRange, secondsToNs } from "../state/time-range.ts";
 import { view } from "../state/view.ts";
 import { abbreviate } from "../text/escape.ts";
@@ -31,6 +31,12 @@ const STATUS_NAMES: Readonly<Record<string, string>> = { processed: "done", rece
 const PREVIEW_DEBOUNCE_MS = 400;
 
 export function DeletesScreen() {
+  if (session.value?.selectors)
+    return (
+      <Card title="Deletes">
+        <p>Deletes cover the whole tenant, and you can read only some of its streams.</p>
+      </Card>
+    );
   const setting = settingToEnable("deletes");
   if (setting)
     return (

@@ -16,6 +16,8 @@ import { Sources } from "./sources.tsx";
 const REFRESH_MS = 3000;
 
 export function ServerScreen() {
+  // The server gives a user with selectors no metrics of the tenant.
+  const seesTenant = !session.value?.selectors;
   const refreshCount = useSignal(0);
   const autoRefresh = useSignal(true);
   const previousMetrics = useRef<ServerMetrics>(undefined);
@@ -62,10 +64,12 @@ export function ServerScreen() {
           {({ rates, lines, streams, memoryBytes, fetchedAtMs, startedMs }) => (
             <Stats
               values={{
-                "Lines per second": rates ? formatCount(rates.lines) : "…",
-                "Bytes per second": rates ? formatBytes(rates.bytes) : "…",
-                "Lines since startup": formatCount(lines),
-                "Streams in memory": formatCount(streams),
+                ...(seesTenant && {
+                  "Lines per second": rates ? formatCount(rates.lines) : "…",
+                  "Bytes per second": rates ? formatBytes(rates.bytes) : "…",
+                  "Lines since startup": formatCount(lines),
+                  "Streams in memory": formatCount(streams),
+                }),
                 Memory: formatBytes(memoryBytes),
                 Uptime: startedMs > 0 && formatDuration(fetchedAtMs - startedMs),
               }}
@@ -77,8 +81,11 @@ export function ServerScreen() {
         <Sources refreshCount={refreshCount.value} />
       </Card>
       <Card title="Rejected lines" actions={<TestLineButton />}>
-        {metrics.value && <RejectionTable metrics={metrics.value} />}
-        {metrics.value && <RefusalTable metrics={metrics.value} />}
+        {!seesTenant && (
+          <p class="muted">Only users who can read the whole tenant see its rejections.</p>
+        )}
+        {seesTenant && metrics.value && <RejectionTable metrics={metrics.value} />}
+        {seesTenant && metrics.value && <RefusalTable metrics={metrics.value} />}
         <details>
           <summary>How to send logs</summary>
           <div class="stack">

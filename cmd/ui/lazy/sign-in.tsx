@@ -15,6 +15,7 @@ import {
 } from "../state/credentials.ts";
 import { clearHistory } from "../state/history.ts";
 import { loadView } from "../state/load-view.ts";
+import { saveViewForLogin } from "../state/login-return.ts";
 import { session } from "../state/session.ts";
 import { isTenant } from "../state/url-fragment.ts";
 import { updateView, view } from "../state/view.ts";
@@ -41,16 +42,12 @@ export function SignIn() {
   );
 }
 
-/** The server keeps the return address in a cookie, which a longer search would overflow. */
-const MAX_RETURN_FRAGMENT_LENGTH = 1800;
-
 function SingleSignOn() {
   const usesCredentials = useSignal(false);
   if (usesCredentials.value) return <CredentialsForm />;
   const startLogin = () => {
-    const fragment = location.hash.length <= MAX_RETURN_FRAGMENT_LENGTH ? location.hash : "";
-    const returnUrl = location.origin + location.pathname + fragment;
-    location.assign(`auth/login?return_to=${encodeURIComponent(returnUrl)}`);
+    saveViewForLogin();
+    location.assign("auth/login");
   };
   const showCredentialsForm = () => {
     usesCredentials.value = true;

@@ -9,7 +9,7 @@ import { postJson } from "../state/api.ts";
 import { fetchLabelNames } from "../state/label-names.ts";
 import type { LabelMap } from "../state/line.ts";
 import { formatSelector } from "../state/query-edit.ts";
-import { hasMultipleTenants, settingToEnable } from "../state/session.ts";
+import { hasMultipleTenants, session, settingToEnable } from "../state/session.ts";
 import { fetchUsageByLabel, type Usage, VALUES_SHOWN } from "../state/storage.ts";
 import { nowNs, resolveRange } from "../state/time-range.ts";
 import { viewUrl } from "../state/view.ts";
@@ -29,7 +29,9 @@ export function StorageScreen() {
   const setting = settingToEnable("volume");
   const unavailableReason = hasMultipleTenants()
     ? "Choose one tenant to see its retention."
-    : settingToEnable("retention") && "Retention details are available only on the compactor.";
+    : session.value?.selectors
+      ? "Retention covers the whole tenant, and you can read only some of its streams."
+      : settingToEnable("retention") && "Retention details are available only on the compactor.";
   return (
     <>
       {setting ? (

@@ -385,6 +385,13 @@ export const SERVER: readonly KeyDefinition[] = [
     description: "Addresses and networks of proxies whose `X-Forwarded-For` is trusted",
     lokitsOnly: true,
   }),
+  setting("allowed_hosts", "strings", {
+    default: [],
+    flag: "server.allowed-hosts",
+    description:
+      "Names that the `Host` header may have besides local ones. If empty, only a loopback server without authentication checks it",
+    lokitsOnly: true,
+  }),
   setting("files_reload_period", "duration", {
     default: "10s",
     flag: "server.files-reload-period",

@@ -47,6 +47,8 @@ export interface Credential {
   readonly kind: "user" | "token" | "jwt" | "certificate" | "session";
   readonly name: string;
   readonly grants: Grants;
+  /** Whether the session of a live tail has expired or signed out since the tail began. */
+  readonly hasEnded?: () => Promise<boolean>;
 }
 
 /** The outcome of authentication. Only the kind "authenticated" means success. */

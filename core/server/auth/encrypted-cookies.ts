@@ -55,7 +55,7 @@ export class EncryptedCookies {
   }
 
   /** Returns undefined if the request's cookie is missing, expired or not authentic. */
-  async read<T>({ headers }: Request, name: string): Promise<T | undefined> {
+  async read<T>({ headers }: Pick<Request, "headers">, name: string): Promise<T | undefined> {
     const prefix = `${this.#fullName(name)}=`;
     const cookies = headers.get("cookie")?.split(/; */) ?? [];
     const text = cookies.find((cookie) => cookie.startsWith(prefix))?.slice(prefix.length) ?? "";

@@ -43,6 +43,21 @@ export function administersAll(grants: Grants): boolean {
   return grants.admin.includes(EVERY_TENANT);
 }
 
+/** Reading this otherwise unused tenant lets a scraper see all metrics without any logs. */
+const METRICS_TENANT = "lokits-metrics";
+
+/** Whether the grants allow the tenant's metrics, which describe all of its streams. */
+export function permitsMetrics(grants: Grants, tenant: string): boolean {
+  return (
+    permits(grants, { access: "admin", tenants: [tenant] }) ||
+    [tenant, METRICS_TENANT].some(
+      (name) =>
+        permits(grants, { access: "read", tenants: [name] }) &&
+        grantedSelectors(grants, name) === undefined,
+    )
+  );
+}
+
 /**
  * Returns the selectors to which reads of the tenant are limited, or undefined if there are none.
  * Permissions add up, so one that has no selectors lifts the limits of the others.

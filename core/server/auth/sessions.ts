@@ -98,9 +98,17 @@ export class Sessions {
   /** Returns the credential of the request's session, if it has a valid one. */
   async authenticate(request: Request): Promise<Credential | undefined> {
     if (!this.#isFromUi(request)) return undefined;
+    const session = await this.#readValid(request);
+    const credential = session && this.#toCredential(session);
+    if (credential === undefined || !request.headers.has("upgrade")) return credential;
+    // A runtime may release the request's headers once the connection is upgraded.
+    const copy = { headers: new Headers(request.headers) };
+    return { ...credential, hasEnded: async () => (await this.#readValid(copy)) === undefined };
+  }
+
+  async #readValid(request: Pick<Request, "headers">): Promise<Session | undefined> {
     const session = await this.#cookies.read<Session>(request, SESSION_COOKIE);
-    if (session === undefined || this.#endedIds.has(session.id)) return undefined;
-    return this.#toCredential(session);
+    return session === undefined || this.#endedIds.has(session.id) ? undefined : session;
   }
 
   /** Ends the request's session, and returns the `Set-Cookie` header that removes it. */

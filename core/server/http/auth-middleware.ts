@@ -7,7 +7,7 @@
  * - "operate" (process-wide operator routes): admin permission on all tenants.
  *
  * Operator routes are also restricted to loopback clients unless the configuration opens them, even
- * when authentication is disabled.
+ * when authentication is disabled. A server with an `Owner` serves others only pushes and open paths.
  */
 
 import {
@@ -17,9 +17,16 @@ import {
   type Network,
   parseAddress,
 } from "../../lib/net/addresses.ts";
+import { POLICY_HEADER } from "../../model/label-policy.ts";
 import type { ClientCertificate } from "../../ports/authentication.ts";
 import type { Authenticator, Credential } from "../auth/authenticate.ts";
-import { type Access, administersAll, type Grants, permits } from "../auth/grants.ts";
+import {
+  type Access,
+  administersAll,
+  type Grants,
+  permits,
+  permitsMetrics,
+} from "../auth/grants.ts";
 import type { Sessions } from "../auth/sessions.ts";
 import { textResponse } from "./errors.ts";
 import { parseRequestUrl } from "./request-url.ts";
@@ -43,6 +50,8 @@ export type AuthMiddleware = (
 export interface AuthMiddlewareOptions {
   /** The authenticator. If undefined, authentication is disabled, as in Loki. */
   readonly authenticator?: Authenticator;
+  /** If set, and there is no authenticator, only the owner may read. */
+  readonly owner?: Owner | undefined;
   /** Browser sessions, if OpenID Connect login is configured. */
   readonly sessions?: Sessions | undefined;
   readonly tenants: TenantSettings;
@@ -64,6 +73,13 @@ export interface AuthMiddlewareOptions {
   readonly getCertificate?: (request: Request, env: unknown) => ClientCertificate | undefined;
 }
 
+/** The account that runs the server. */
+export interface Owner {
+  hasSent(request: Request, env: unknown): Promise<boolean>;
+  /** The text of the response to everyone else. */
+  readonly refusal: string;
+}
+
 export type AdminRoutes = "loopback" | "signed-in" | "open";
 
 const credentials = new WeakMap<Request, Credential>();
@@ -71,6 +87,25 @@ const credentials = new WeakMap<Request, Credential>();
 /** Returns the credential of an admitted request, or undefined if it needed no authentication. */
 export function getCredential(request: Request): Credential | undefined {
   return credentials.get(request);
+}
+
+/** What other readers see in place of an administrator's query, which may name text to delete. */
+export const HIDDEN_QUERY = "(visible to administrators)";
+
+/** Whether an admitted request has a credential that does not administer all of the tenants. */
+export function lacksAdmin(request: Request, tenants: readonly string[]): boolean {
+  const grants = getCredential(request)?.grants;
+  return grants !== undefined && !permits(grants, { access: "admin", tenants });
+}
+
+/** Requests for `/metrics` that are served, but may see nothing about any tenant. */
+const withoutTenants = new WeakSet<Request>();
+
+/** Reports whether an admitted request for `/metrics` may see the series of a tenant. */
+export function maySeeMetrics(request: Request, tenant: string): boolean {
+  if (withoutTenants.has(request)) return false;
+  const grants = getCredential(request)?.grants;
+  return grants === undefined || permitsMetrics(grants, tenant);
 }
 
 /** Any of these headers means that the peer is a proxy rather than the client. */
@@ -81,14 +116,14 @@ const LOOPBACK_ONLY_MESSAGE =
   "to signed-in or open (-server.admin-routes)\n";
 
 const FOREIGN_HOST_MESSAGE =
-  "without a configuration file this server answers only for localhost and IP addresses; " +
-  "behind a proxy, start it with -server.trusted-proxies=127.0.0.1\n";
+  "this server answers only for localhost and IP addresses; " +
+  "list other names in server.allowed_hosts (-server.allowed-hosts)\n";
 
 const SINGLE_TENANT_HINT =
   ': auth_enabled is false, so they must list "*" or no_auth_tenant (by default "fake")';
 
 export function createAuthMiddleware(options: AuthMiddlewareOptions): AuthMiddleware {
-  const { authenticator, openPaths, adminRoutes, trustedProxies, getPeer } = options;
+  const { authenticator, owner, openPaths, adminRoutes, trustedProxies, getPeer } = options;
 
   return async (request, { path, access, env, ruleTarget }) => {
     // Most requests never need the address, and looking it up is a system call.
@@ -98,12 +133,24 @@ export function createAuthMiddleware(options: AuthMiddlewareOptions): AuthMiddle
       return textResponse(403, LOOPBACK_ONLY_MESSAGE);
     }
     if (!isAllowedHost(request, findPeer)) return textResponse(403, FOREIGN_HOST_MESSAGE);
-    if (authenticator === undefined || access === "open") return undefined;
+    const isMetrics = path === "/metrics";
+    if (isMetrics && request.headers.has(POLICY_HEADER)) withoutTenants.add(request);
+    if ((authenticator ?? owner) === undefined || access === "open") return undefined;
     if (access === "read" && options.isMember?.(request, env)) return undefined;
-    if (access === "page" && openPaths.includes(path)) return undefined;
+    const isOpenPath = access === "page" && openPaths.includes(path);
+    if (isOpenPath && !isMetrics) return undefined;
+    const reject = (rejection: Response): Response | undefined => {
+      if (!isOpenPath) return rejection;
+      withoutTenants.add(request);
+      return undefined;
+    };
+    if (authenticator === undefined) {
+      if (access === "write" || (await owner!.hasSent(request, env))) return undefined;
+      return reject(challengeResponse('Bearer realm="lokits"', request, owner!.refusal));
+    }
 
     const credential = await authenticate(authenticator, request, { peer: findPeer(), env });
-    if (credential instanceof Response) return credential;
+    if (credential instanceof Response) return reject(credential);
     credentials.set(request, credential);
     const { grants } = credential;
     if (access === "page") return undefined;
@@ -199,8 +246,12 @@ function forbiddenResponse(action: string): Response {
  * Builds the 401 response. The Basic scheme makes browsers open their login dialog. Requests from
  * scripts get X-Basic instead, so that the page can show its own login form.
  */
-function challengeResponse(challenge: string, { headers }: Request): Response {
-  const response = textResponse(401, "sign in to use this server\n");
+function challengeResponse(
+  challenge: string,
+  { headers }: Request,
+  text = "sign in to use this server\n",
+): Response {
+  const response = textResponse(401, text);
   const byScript = (headers.get("sec-fetch-mode") ?? "navigate") !== "navigate";
   const suppressesDialog = byScript || headers.get("x-requested-with") === "lokits";
   response.headers.set(
@@ -217,6 +268,11 @@ function throttledResponse(waitMs: number): Response {
   );
   response.headers.set("Retry-After", String(Math.ceil(waitMs / 1000)));
   return response;
+}
+
+/** Reports whether a request came neither through a proxy nor by way of another site's name. */
+export function isDirect(request: Request): boolean {
+  return !FORWARDING_HEADERS.some((name) => request.headers.has(name)) && isLocalhostOrIp(request);
 }
 
 /**

@@ -4,6 +4,7 @@ import { BadRequest } from "../../model/errors.ts";
 import { POLICY_HEADER } from "../../model/label-policy.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
+import { HIDDEN_QUERY, lacksAdmin } from "./auth-middleware.ts";
 import type { QueryInfo } from "./query-log.ts";
 import { JSON_TYPE, jsonResponse } from "./responses.ts";
 import { type Route, type RouteCall, route } from "./route.ts";
@@ -84,10 +85,11 @@ export function runningQueryRoutes(
     const now = clock.nowMs();
     const data = queries.list(getCaller(call)).map(({ id, info, startedMs }) => {
       const { tenants, request, kind, http } = info;
+      const isHidden = lacksAdmin(call.request, tenants) && !lacksAdmin(http, tenants);
       return {
         id,
         tenant: tenants.join("|"),
-        query: request.query,
+        query: isHidden ? HIDDEN_QUERY : request.query,
         type: kind,
         range: request.kind,
         started: new Date(startedMs).toISOString(),

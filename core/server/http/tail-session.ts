@@ -51,6 +51,8 @@ export interface TailSessionOptions {
   readonly encode: (frame: TailFrame) => string;
   readonly clock: Clock;
   readonly maxDurationMs: number;
+  /** Whether the client has lost its access. It is asked before each ping. */
+  readonly hasLostAccess?: (() => Promise<boolean>) | undefined;
   /** Is charged for the entries that wait for the client. */
   readonly memory: MemoryHolder;
 }
@@ -71,7 +73,7 @@ export async function runTailSession(options: TailSessionOptions): Promise<void>
     const reason = await Promise.race([
       runReadLoop(options, queue, controller.signal),
       runSendLoop(options, queue, controller.signal),
-      runPingLoop(socket, clock, controller.signal),
+      runPingLoop(options, controller.signal),
       clock
         .sleep(options.maxDurationMs, controller.signal)
         .then(() => "reached tail max duration limit"),
@@ -124,9 +126,13 @@ async function runSendLoop(
   return "tail is over";
 }
 
-async function runPingLoop(socket: TailSocket, clock: Clock, signal: AbortSignal): Promise<string> {
+async function runPingLoop(
+  { socket, clock, hasLostAccess }: TailSessionOptions,
+  signal: AbortSignal,
+): Promise<string> {
   for (;;) {
     await clock.sleep(PING_MS, signal);
+    if (hasLostAccess && (await hasLostAccess())) return "the session has ended: sign in again";
     if (signal.aborted) return "tail is over";
     socket.ping();
   }

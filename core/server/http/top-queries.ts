@@ -3,8 +3,7 @@ import { POLICY_HEADER } from "../../model/label-policy.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { QueryCost } from "../../ports/analysis.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { permits } from "../auth/grants.ts";
-import { getCredential } from "./auth-middleware.ts";
+import { getCredential, HIDDEN_QUERY, lacksAdmin } from "./auth-middleware.ts";
 import type { QueryInfo } from "./query-log.ts";
 import { JSON_TYPE, jsonResponse } from "./responses.ts";
 import { type Route, type RouteCall, route } from "./route.ts";
@@ -20,7 +19,13 @@ const MAX_QUERY_CHARS = 2000;
 const MAX_LISTED = 10;
 
 /** It is kept as JSON, which unlike a substring does not retain the request's body. */
-type Identity = [tenants: readonly Tenant[], policy: string | null, actor: string, query: string];
+type Identity = [
+  tenants: readonly Tenant[],
+  policy: string | null,
+  actor: string,
+  query: string,
+  isByAdmin: boolean,
+];
 type Totals = Pick<QueryCost, "runs" | "totalMs" | "bytes">;
 
 export class TopQueries {
@@ -45,6 +50,7 @@ export class TopQueries {
       http.headers.get(POLICY_HEADER),
       getCredential(http)?.name ?? "",
       query,
+      !lacksAdmin(http, tenants),
     ];
     const key = JSON.stringify(identity);
     if (!this.#current.has(key)) this.#sizeBytes += ENTRY_BYTES + key.length;
@@ -57,13 +63,14 @@ export class TopQueries {
   }
 
   /** A restricted caller sees only queries with the same policy, since others can name hidden streams. */
-  list(callerTenants: readonly Tenant[], callerPolicy: string | null): QueryCost[] {
+  list(callerTenants: readonly Tenant[], callerPolicy: string | null, isAdmin = true): QueryCost[] {
     this.#rotate();
     const merged = new Map(this.#previous);
     for (const [key, totals] of this.#current) addTotals(merged, key, totals);
     return sortByTime(merged)
       .flatMap(([key, totals]) => {
-        const [tenants, policy, actor, query]: Identity = JSON.parse(key);
+        const [tenants, policy, actor, text, isByAdmin]: Identity = JSON.parse(key);
+        const query = isByAdmin && !isAdmin ? HIDDEN_QUERY : text;
         const isVisible =
           tenants.every((tenant) => callerTenants.includes(tenant)) &&
           (callerPolicy === null || policy === callerPolicy);
@@ -100,10 +107,9 @@ function sortByTime(entries: ReadonlyMap<string, Totals>) {
 export function topQueriesRoute(queries: TopQueries, settings: TenantSettings): Route {
   function list({ request }: RouteCall): Response {
     const tenants = resolveTenants(request.headers.get(TENANT_HEADER), settings);
-    const grants = getCredential(request)?.grants;
-    const isAdmin = grants !== undefined && permits(grants, { access: "admin", tenants });
+    const isAdmin = !lacksAdmin(request, tenants);
     const data = queries
-      .list(tenants, request.headers.get(POLICY_HEADER))
+      .list(tenants, request.headers.get(POLICY_HEADER), isAdmin)
       .map((cost) => (isAdmin ? cost : { ...cost, actor: undefined }));
     return jsonResponse(
       `${JSON.stringify({ status: "success", data })}\n`,

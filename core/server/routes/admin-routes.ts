@@ -1,6 +1,7 @@
 /** Operational routes of every process: readiness, metrics, configuration, build and log level. */
 
 import { setAuditDetails } from "../http/audit-log.ts";
+import { maySeeMetrics } from "../http/auth-middleware.ts";
 import { textResponse } from "../http/errors.ts";
 import { readForm } from "../http/form.ts";
 import { withGzip } from "../http/gzip.ts";
@@ -60,7 +61,8 @@ export function adminRoutes({ admin, metrics, clock }: Services, settings: HttpS
   function metricsPage({ request }: RouteCall): Response {
     const format = negotiateFormat(request.headers.get("accept") ?? "");
     const headers = { "Content-Type": metricsContentType(format), Vary: "Accept" };
-    return sizedResponse(metrics.print(format), { headers });
+    const text = metrics.print(format, (tenant) => maySeeMetrics(request, tenant));
+    return sizedResponse(text, { headers });
   }
 
   async function setLogLevel({ request }: RouteCall): Promise<Response> {

@@ -12,7 +12,7 @@ import type { Tenant } from "../../model/tenant.ts";
 import type { DeleteRequests } from "../../ports/delete-requests.ts";
 import { newRequest } from "../../storage/deletes/request.ts";
 import { setAuditDetails } from "../http/audit-log.ts";
-import { getCredential } from "../http/auth-middleware.ts";
+import { getCredential, HIDDEN_QUERY, lacksAdmin } from "../http/auth-middleware.ts";
 import { parseRequestUrl } from "../http/request-url.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
 import {
@@ -70,7 +70,7 @@ const DELETE_DOC: RouteDoc = {
   urlOnly: true,
   responses: {
     200: jsonResponseDoc(
-      "The delete requests. Cancellation is guaranteed until `cancel_until`; `receipt` reports what was removed, and `author` who requested it.",
+      "The delete requests; `query` is hidden without the permission `admin`. Cancellation is guaranteed until `cancel_until`; `receipt` reports what was removed, and `author` who requested it.",
     ),
     204: { text: "The request was accepted or cancelled." },
     403: textResponseDoc("The tenant may not delete."),
@@ -150,7 +150,12 @@ export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
   async function list(call: RouteCall): Promise<Response> {
     const { tenant, params } = authorize(call);
     const forQueries = params.get("for_querytime_filtering") === "true";
-    const parts = await (forQueries ? deps.listActive(tenant) : requests.list(tenant));
+    const hidesQueries = lacksAdmin(call.request, [tenant]);
+    // A querier without the filters would return the deleted lines.
+    if (forQueries && hidesQueries)
+      throw new BadRequest("for_querytime_filtering needs the permission admin", { status: 403 });
+    const stored = await (forQueries ? deps.listActive(tenant) : requests.list(tenant));
+    const parts = hidesQueries ? stored.map((part) => ({ ...part, query: HIDDEN_QUERY })) : stored;
     const items = groupByRequest(parts).map((group) => formatRequest(group, deps.cancelPeriodMs));
     return jsonResponse(`[${items.join(",")}]\n`, JSON_TYPE.upperCaseCharset);
   }

@@ -15,6 +15,7 @@ import { NS_PER_SECOND } from "../../model/time.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { QueryService } from "../../ports/query-service.ts";
 import type { TailBatch, TailEntry, TailRequest } from "../../ports/tail.ts";
+import { getCredential } from "../http/auth-middleware.ts";
 import { type EncodeOptions, encodeEntry, encodeLegacyEntry } from "../http/encode-json.ts";
 import { type Form, readForm } from "../http/form.ts";
 import { parseLimit, parseTailDelay, parseTime } from "../http/params.ts";
@@ -101,6 +102,7 @@ export function tailRoutes(deps: ReadRouteDeps, upgrade: Upgrade): Route[] {
           },
           batches: (signal) => batches(service, tenant, request, signal),
           maxDurationMs: settings.maxTailDurationMs,
+          hasLostAccess: getCredential(call.request)?.hasEnded,
         });
       } finally {
         adjustActive(tenant, -1);

@@ -91,7 +91,7 @@ export class TenantLimits implements LimitsProvider {
     // Skip unchanged files, since parsing YAML for thousands of tenants is slow.
     if (digest === this.#sha256) return;
     const { readOverrides } = await import("../../config/overrides.ts");
-    const parsed = readOverrides(files);
+    const parsed = readOverrides(files, { isReadOnly: this.#loaded.readOnlyFolder !== undefined });
     const retentionWarnings = [
       ...ineffectiveOverrideWarnings(this.#loaded.config, parsed.limits),
       ...shortRetentionWarnings(this.#loaded.config, parsed.limits),

@@ -17,6 +17,8 @@ export interface Family {
 }
 
 export interface Series {
+  /** The tenant that its labels name, if any. */
+  readonly tenant?: string | undefined;
   /** The value of a counter or gauge, or the sum of a histogram. */
   value: number;
   readonly histogram?: Histogram;
@@ -60,18 +62,29 @@ function parseMediaType(type: string, version: string | undefined): Format | und
   return type === "text/plain" || type === "text/*" || type === "*/*" ? "text" : undefined;
 }
 
-export function printFamilies(families: ReadonlyMap<string, Family>, format: Format): string {
+/** Omits the series of the tenants that `showsTenant` rejects. */
+export function printFamilies(
+  families: ReadonlyMap<string, Family>,
+  format: Format,
+  showsTenant = (_tenant: string) => true,
+): string {
   const names = [...families.keys()].sort();
-  const texts = names.map((name) => printFamily(name, families.get(name)!, format));
+  const texts = names.map((name) => printFamily(name, families.get(name)!, format, showsTenant));
   return texts.join("") + (format === "openmetrics" ? "# EOF\n" : "");
 }
 
-function printFamily(name: string, family: Family, format: Format): string {
+function printFamily(
+  name: string,
+  family: Family,
+  format: Format,
+  showsTenant: (tenant: string) => boolean,
+): string {
   const { kind, help, series } = family;
   const [familyName, type] = format === "text" ? [name, kind] : openMetricsName(name, kind);
   let text = help === "" ? "" : `# HELP ${familyName} ${help}\n`;
   text += `# TYPE ${familyName} ${type}\n`;
-  for (const [labels, { value, histogram }] of series) {
+  for (const [labels, { tenant, value, histogram }] of series) {
+    if (tenant !== undefined && !showsTenant(tenant)) continue;
     if (histogram === undefined) text += `${name}${labels} ${printNumber(value)}\n`;
     else text += printHistogram(name, labels, { sum: value, histogram, format });
   }

@@ -74,9 +74,9 @@ export class Metrics implements Meter {
     this.#collectors.push(collector);
   }
 
-  print(format: Format = "text"): string {
+  print(format: Format = "text", showsTenant?: (tenant: string) => boolean): string {
     for (const collector of this.#collectors) collector(this);
-    return printFamilies(this.#families, format);
+    return printFamilies(this.#families, format, showsTenant);
   }
 
   #getOrCreateSeries(name: string, kind: Kind, labels: MetricLabels = {}): Series | undefined {
@@ -102,7 +102,7 @@ export class Metrics implements Meter {
       node.children ??= new Map();
       node = getOrInsert(node.children, key, createNode);
     }
-    node.series = newSeries(name, family.kind);
+    node.series = newSeries(name, family.kind, labels);
     family.series.set(printLabels(labels), node.series);
     return node.series;
   }
@@ -126,12 +126,14 @@ function defaultHelp(name: string): string {
   return `${name.replace(/_total$/, "").replaceAll("_", " ")}.`;
 }
 
-function newSeries(name: string, kind: Kind): Series {
-  if (kind !== "histogram") return { value: 0 };
+function newSeries(name: string, kind: Kind, labels: MetricLabels): Series {
+  // Loki's metrics use both names.
+  const tenant = labels["tenant"] ?? labels["user"];
+  if (kind !== "histogram") return { tenant, value: 0 };
   const bounds = getBuckets(name);
   // The extra bucket is `+Inf`.
   const counts = new Float64Array(bounds.length + 1);
-  return { value: 0, histogram: { bounds, counts, count: 0 } };
+  return { tenant, value: 0, histogram: { bounds, counts, count: 0 } };
 }
 
 function printLabels(labels: MetricLabels): string {

@@ -19,15 +19,15 @@ auth:
     - {name: write, token_file: /etc/lokits/credentials/write-token, write: ["*"]}
     - {name: read, token_file: /etc/lokits/credentials/read-token, read: ["*"]}
     - {name: admin, token_file: /etc/lokits/credentials/admin-token, read: ["*"], admin: ["*"]}
-    # Any token may read /metrics. Each needs some permission, so this one names an unused tenant.
-    - {name: metrics, token_file: /etc/lokits/credentials/metrics-token, read: [lokits-no-logs]}
+    # This tenant has no logs. Reading it allows the metrics of all tenants.
+    - {name: metrics, token_file: /etc/lokits/credentials/metrics-token, read: [lokits-metrics]}
   {{- with dig "auth" "oidc" dict .Values.structuredConfig }}
   {{- if not .session_secret }}
   oidc: {session_secret_file: /etc/lokits/credentials/session-secret}
   {{- end }}
   {{- end }}
   {{- if .Values.ingress.enabled }}
-  # /metrics names all tenants, so it must not be public.
+  # The metrics and the version must not be public.
   open_paths: [/ready]
   {{- end }}
 cluster_auth:

@@ -87,7 +87,8 @@ async function findMissingMetrics(job: string, url: string): Promise<string[]> {
   const expected = new Set([...names, ...(namePatterns ?? [])]);
   // Prometheus itself adds this one.
   expected.delete("up");
-  const exported = await (await fetch(`${url}/metrics`)).text();
+  const headers = { Authorization: `Bearer ${TOKEN}` };
+  const exported = await (await fetch(`${url}/metrics`, { headers })).text();
   return [...expected].filter((name) => !new RegExp(`^${name}[{ ]`, "m").test(exported));
 }
 

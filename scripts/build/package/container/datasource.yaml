@@ -6,3 +6,5 @@ datasources:
     access: proxy
     url: http://lokits:3100
     isDefault: true
+    jsonData: {httpHeaderName1: Authorization}
+    secureJsonData: {httpHeaderValue1: "Bearer $LOKITS_TOKEN"}

@@ -1,0 +1,155 @@
+/**
+ * Recognizes the owner of a server that collects logs and has no `auth` block. There are two
+ * generated credentials, so that the one that is printed is short-lived:
+ * - The lasting token is in `collect/token` in the data directory. Grafana sends it, and the
+ *   browser's cookie is derived from it.
+ * - The token of this run is in the printed link, and in the file where commands find it.
+ *
+ * On Linux, a connection of the server's own account needs neither.
+ */
+
+import { createHash, timingSafeEqual } from "node:crypto";
+import { join, resolve } from "node:path";
+import { parse, serialize } from "hono/utils/cookie";
+import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
+import { getPeer } from "../../../adapters/runtime/bun/serve-tls.ts";
+import type { Config } from "../../../core/config/config.ts";
+import { fromUtf8, toHex, utf8 } from "../../../core/lib/bytes/text.ts";
+import type { Logger } from "../../../core/ports/logger.ts";
+import { parseAuthorization } from "../../../core/server/auth/authorization-header.ts";
+import { isDirect, type Owner } from "../../../core/server/http/auth-middleware.ts";
+import { textResponse } from "../../../core/server/http/errors.ts";
+import { parseRequestUrl } from "../../../core/server/http/request-url.ts";
+import { type Route, type RouteCall, route } from "../../../core/server/http/route.ts";
+import { PUBLIC_GROUP, parameter, textResponseDoc } from "../../../core/server/http/route-docs.ts";
+import { registerLocalServer } from "../../client/local-servers.ts";
+import { withKeysInError } from "../../platform/error-keys.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { MIN_TOKEN_LENGTH } from "./credentials.ts";
+import { RpcCaller } from "./rpc-caller.ts";
+import { isFromOwnAccount } from "./socket-owner.ts";
+
+const LINK_PATH = "/auth/link";
+const COOKIE_SECONDS = 30 * 24 * 3600;
+
+export class OwnerAccess implements Owner {
+  readonly refusal: string;
+  readonly #lastingToken: string;
+  readonly #runToken = generateToken();
+  readonly #cookie: { readonly name: string; readonly value: string };
+  #url: URL | undefined;
+
+  static async open(config: Config): Promise<OwnerAccess> {
+    const folder = resolve(config.text("common.path_prefix"), "collect");
+    const path = join(folder, "token");
+    return new OwnerAccess(await withKeysInError(path, () => readOrCreateToken(folder)), path);
+  }
+
+  private constructor(token: string, path: string) {
+    this.#lastingToken = token;
+    // Servers on different ports of one host share their cookies, so each needs its own name.
+    const name = `lokits_owner_${digest(`name ${token}`).toString("hex", 0, 4)}`;
+    this.#cookie = { name, value: digest(`cookie ${token}`).toString("hex") };
+    this.refusal =
+      "collected logs are private to the account that runs the server: use that account (sudo for a service), " +
+      `open the link that the server printed at its start, or send the bearer token in ${path}\n`;
+  }
+
+  /** The path and query of the link that signs a browser in. */
+  get link(): string {
+    return `${LINK_PATH}?key=${this.#runToken}`;
+  }
+
+  /** Call this once the server listens. Returns the function to call when it stops. */
+  announce(url: string, logger: Logger): () => void {
+    this.#url = new URL(url.replace("//[::]:", "//127.0.0.1:"));
+    try {
+      return registerLocalServer({ origin: this.#url.origin, token: this.#runToken });
+    } catch (err) {
+      // On Linux, the commands of this account are recognized without the file.
+      const level = process.platform === "linux" ? "debug" : "warn";
+      logger.log(level, "commands need --bearer-token-file, because their token cannot be saved", {
+        err,
+      });
+      return () => {};
+    }
+  }
+
+  async hasSent(request: Request, env: unknown): Promise<boolean> {
+    // The gRPC port has its own authentication, or `cluster_auth.mode` declares it open.
+    if (env instanceof RpcCaller) return true;
+    const presented = parseAuthorization(request.headers.get("authorization"));
+    const tokens = [this.#lastingToken, this.#runToken];
+    if (presented.kind === "bearer" && tokens.some((token) => isEqual(token, presented.token)))
+      return true;
+    const { name, value } = this.#cookie;
+    if (isEqual(value, parse(request.headers.get("cookie") ?? "", name)[name] ?? "")) return true;
+    return await this.#isOwnAccount(request, env);
+  }
+
+  createLinkRoute(): Route {
+    return route(["GET"], LINK_PATH, (call) => this.#followLink(call), {
+      ...PUBLIC_GROUP,
+      isExtension: true,
+      summary: "With `--collect`, exchanges the key of the printed link for a cookie.",
+      parameters: [parameter("key", "The key of this run.", { required: true })],
+      responses: {
+        303: { text: "Leads to the web UI." },
+        403: textResponseDoc("The key is not that of this run."),
+      },
+    });
+  }
+
+  async #followLink({ request, env }: RouteCall): Promise<Response> {
+    const headers = new Headers({ Location: "../", "Cache-Control": "no-store" });
+    // A browser sends a cookie to all ports of the host, so it gets none unless it needs one.
+    if (await this.hasSent(request, env)) return new Response(null, { status: 303, headers });
+    if (!isEqual(this.#runToken, parseRequestUrl(request).searchParams.get("key") ?? ""))
+      return textResponse(403, "this link has expired: open the one of the server's last start\n");
+    const cookie = serialize(this.#cookie.name, this.#cookie.value, {
+      path: "/",
+      httpOnly: true,
+      sameSite: "Strict",
+      secure: this.#url?.protocol === "https:",
+      maxAge: COOKIE_SECONDS,
+    });
+    headers.set("Set-Cookie", cookie);
+    return new Response(null, { status: 303, headers });
+  }
+
+  async #isOwnAccount(request: Request, env: unknown): Promise<boolean> {
+    // A proxy or a browser of this account may act for someone else.
+    if (this.#url === undefined || !isDirect(request)) return false;
+    const peer = getPeer(request, env);
+    const serverPort = Number(this.#url.port || (this.#url.protocol === "https:" ? 443 : 80));
+    return (
+      peer !== undefined &&
+      (await isFromOwnAccount({ address: peer.address, port: peer.port, serverPort }))
+    );
+  }
+}
+
+async function readOrCreateToken(folder: string): Promise<string> {
+  const store = new DiskObjectStore(folder);
+  if ((await store.get("token")) === undefined)
+    await store.put("token", utf8(`${generateToken()}\n`), { ifAbsent: true });
+  const token = fromUtf8((await store.get("token"))!).trim();
+  if (token.length < MIN_TOKEN_LENGTH)
+    throw new Error(
+      `has ${token.length} characters, want ${MIN_TOKEN_LENGTH}; delete it for a new one`,
+    );
+  return token;
+}
+
+function generateToken(): string {
+  return toHex(runtime.random.bytes(20));
+}
+
+/** Compares in constant time. */
+function isEqual(secret: string, presented: string): boolean {
+  return timingSafeEqual(digest(secret), digest(presented));
+}
+
+function digest(text: string): Buffer {
+  return createHash("sha256").update(text).digest();
+}
