@@ -11,6 +11,7 @@ import { LocalWalDisk } from "./log-disk.ts";
 
 const MAX_ATTEMPTS = 20;
 const SEGMENT = /^\d+$/;
+const ACKNOWLEDGED = /^\d+\.acked$/;
 const CHECKPOINT = /^checkpoint\.\d+$/;
 
 type OpenFiles = Map<string, { readonly handle: FileHandle; readonly size: number }>;
@@ -55,7 +56,8 @@ async function listWalFiles(disk: WalDisk): Promise<string[]> {
   const paths = names.filter((name) => SEGMENT.test(name));
   for (const folder of names.filter((name) => CHECKPOINT.test(name)))
     for (const name of await disk.list(folder)) paths.push(`${folder}/${name}`);
-  return paths.sort();
+  // These are measured first, so that they name no record beyond a segment's size.
+  return [...names.filter((name) => ACKNOWLEDGED.test(name)).sort(), ...paths.sort()];
 }
 
 function createDisk(files: OpenFiles): WalDisk {

@@ -1,6 +1,6 @@
 /** Tests that the commands which read a server's store also find its unflushed lines. */
 import assert from "node:assert/strict";
-import { readdir, readFile, writeFile } from "node:fs/promises";
+import { readdir, readFile, stat, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { DiskObjectStore } from "../../adapters/disk/object-store.ts";
@@ -130,6 +130,19 @@ test("a damaged WAL fails a backup and a query", () =>
     const query = await lokits([...QUERY, "--store=data", "--strict"], { cwd });
     assert.equal(query.code, 1);
     assert.match(query.stderr, /the WAL is damaged/);
+  }));
+
+test("a shortened WAL fails a query, also after the server has replaced its files", () =>
+  withServer(async (cwd, server) => {
+    await server.stop("SIGKILL");
+    const segment = join(cwd, "data/wal/00000001");
+    await truncate(segment, (await stat(segment)).size - 5);
+    for (const expected of [/00000001/, /accept-loss/]) {
+      const query = await lokits([...QUERY, "--store=data"], { cwd });
+      assert.equal(query.code, 1);
+      assert.match(query.stderr, expected);
+      await (await startServer(["--data-dir=data", "--retention=30d"], { cwd })).stop();
+    }
   }));
 
 test("compact takes the --data-dir and --retention of serve", () =>

@@ -1,11 +1,14 @@
 /** Turns the lines of a server's write-ahead log (WAL) into chunks and index files. */
+import { LocalWalDisk } from "../../adapters/disk/log-disk.ts";
 import { withWalSnapshot } from "../../adapters/disk/wal-snapshot.ts";
 import { Ingester } from "../../core/ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../core/ingest/ingester/settings.ts";
 import type { DeleteRequest } from "../../core/model/delete-request.ts";
 import type { Schema } from "../../core/model/schema.ts";
+import { ACCEPT_LOSS_COMMAND } from "../../core/model/wal-loss.ts";
 import { NOOP_LOGGER } from "../../core/ports/logger.ts";
 import { NOOP_METER } from "../../core/ports/meter.ts";
+import { CheckedDeletes } from "../../core/server/roles/checked-deletes.ts";
 import {
   appliedRequests,
   BucketDeleteRequests,
@@ -13,7 +16,7 @@ import {
 import { filtersByTenant } from "../../core/storage/deletes/filter.ts";
 import { prepareStrayChunk } from "../../core/storage/repair/stray-chunk.ts";
 import type { ChunkSink } from "../../core/storage/store/sink.ts";
-import type { DiskIdentity } from "../../core/storage/wal/identity-file.ts";
+import { type DiskIdentity, IDENTITY_FILE } from "../../core/storage/wal/identity-file.ts";
 import type { Damage } from "../../core/storage/wal/segment-reader.ts";
 import { runtime } from "../platform/runtime.ts";
 import { COMMAND_LIMITS } from "./command-limits.ts";
@@ -43,10 +46,12 @@ export async function replayUnflushedLines(
   return await withWalSnapshot(walDir, async (disk, writtenMs) => {
     if (writtenMs === 0 && identity.lastSegment === undefined) return [];
     // A request that was applied while the server was down has not reached these lines.
+    const checked = new CheckedDeletes(new LocalWalDisk(walDir), NOOP_LOGGER);
+    await checked.load();
     const missed: DeleteRequest[] = [];
     for (const objects of new Set(sources.map((store) => store.objects)))
       for (const request of await appliedRequests(new BucketDeleteRequests({ ...deps, objects })))
-        if ((request.receipt?.processedMs ?? Infinity) > writtenMs) missed.push(request);
+        if (checked.mayHaveMissed(request, writtenMs)) missed.push(request);
     const wal = { ...DEFAULT_INGESTER.wal, replayMemoryCeiling: REPLAY_MEMORY_BYTES };
     const settings = { ...DEFAULT_INGESTER, wal };
     const ingester = new Ingester({ ...deps, settings, schema, meter: NOOP_METER });
@@ -54,7 +59,10 @@ export async function replayUnflushedLines(
     const { damage } = await ingester.createRecovery(flusher).run(disk, { expected: identity });
     await flusher.sweep({ force: true });
     // A torn record was still being written, so its lines were not acknowledged.
-    return damage.filter(({ kind }) => kind !== "torn");
+    const lost = damage.filter(({ kind }) => kind !== "torn");
+    if (identity.loss === undefined) return lost;
+    const what = `the server has recorded a loss of lines, which ${ACCEPT_LOSS_COMMAND} accepts`;
+    return [...lost, { kind: "hole", segment: IDENTITY_FILE, offset: 0, what }];
   });
 }
 

@@ -43,6 +43,15 @@ export class CheckedDeletes {
     return this.#hashes.has(hashRequest(request));
   }
 
+  /**
+   * Whether an applied request may have missed lines of the WAL. Without a record, as in a WAL of
+   * Loki's, only `sinceMs` tells: the last time at which the ingester is known to have taken part.
+   */
+  mayHaveMissed(request: DeleteRequest, sinceMs: number): boolean {
+    if (this.has(request)) return false;
+    return this.isComplete || (request.receipt?.processedMs ?? 0) > sinceMs;
+  }
+
   /** A failed write is only logged, and repeated by the next call. */
   add(requests: readonly DeleteRequest[]): Promise<void> {
     for (const request of requests) this.#hashes.add(hashRequest(request));

@@ -227,11 +227,9 @@ export class MissedDeletes {
     const requests = await this.#listRequests();
     const applied = requests.filter(isApplied);
     const isMissed = (request: DeleteRequest) => {
-      const { tenant, receipt, createdMs } = request;
+      const { tenant, createdMs } = request;
+      if (isApplied(request)) return this.#checked.mayHaveMissed(request, unixMs);
       if (this.#checked.has(request)) return false;
-      // Without a record, as in a WAL of Loki's, only the time tells.
-      if (isApplied(request))
-        return this.#checked.isComplete || (receipt?.processedMs ?? 0) > unixMs;
       const deletesPhysically = limits.forTenant(tenant).deletionMode === "filter-and-delete";
       return isOver && sharesRings(config) && deletesPhysically && createdMs < processableBeforeMs;
     };
