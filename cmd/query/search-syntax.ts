@@ -6,8 +6,8 @@
  */
 import { printMatchers } from "../../core/lib/labels/matcher.ts";
 import { type SearchInput, splitInput } from "../../core/logql/search/input.ts";
-import { compileSearch, translateSearch } from "../../core/logql/search/translate.ts";
-import { parseLogQuery } from "../../core/logql/syntax/parse.ts";
+import { translateForStreams } from "../../core/logql/search/stream-labels.ts";
+import { compileSearch } from "../../core/logql/search/translate.ts";
 import { BadRequest } from "../../core/model/errors.ts";
 import { ALL_STREAMS, type Matcher } from "../../core/model/matcher.ts";
 import { getListField } from "../client/response.ts";
@@ -59,12 +59,5 @@ export async function translateForRemote(
     params.set("query", printMatchers(matchers));
     return getListField<string>(await source.get("/loki/api/v1/labels", params, signal), "data");
   };
-  // A name counts as a stream label only if every selected stream has it. The second request looks
-  // for streams that lack it.
-  const isStreamLabel = async (name: string) => {
-    const { matchers } = parseLogQuery(input.logql);
-    if (!(await listLabelNames(matchers)).includes(name)) return false;
-    return (await listLabelNames([...matchers, { name, op: "=", value: "" }])).length === 0;
-  };
-  return await translateSearch(input, { isStreamLabel });
+  return await translateForStreams(input, listLabelNames);
 }

@@ -16,7 +16,7 @@ const MAX_FORM_BYTES = 10 * 1024 * 1024;
 const MAX_PARAMETERS = 10_000;
 
 /** The parameters whose values are LogQL. */
-const LOGQL_PARAMETERS = ["query", "match", "match[]"];
+const LOGQL_PARAMETERS = ["query", "search", "match", "match[]"];
 
 /** The combined body and URL parameters of a request. */
 export class Form {
@@ -34,6 +34,11 @@ export class Form {
       if (value !== null) return value;
     }
     return "";
+  }
+
+  /** Returns a form in which the parameter has this value. */
+  with(name: string, value: string): Form {
+    return new Form(new URLSearchParams({ [name]: value }), ...this.#sources);
   }
 
   all(name: string): string[] {

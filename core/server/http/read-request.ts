@@ -11,6 +11,7 @@ import { setAuditDetails } from "./audit-log.ts";
 import { DownstreamError } from "./errors.ts";
 import { type Form, readForm } from "./form.ts";
 import type { RouteCall } from "./route.ts";
+import { translateSearchParameter } from "./search-parameter.ts";
 import type { HttpSettings, Services } from "./services.ts";
 import { resolveTenants, TENANT_HEADER } from "./tenant.ts";
 import { createWarningCheck } from "./warnings.ts";
@@ -72,7 +73,7 @@ export async function parseReadRequest(
       throw new DownstreamError(error);
     }
   }
-  return {
+  const request: ReadRequest = {
     tenants,
     service: getQueryService(call.request),
     form,
@@ -87,4 +88,8 @@ export async function parseReadRequest(
         return { result, ...collected };
       }),
   };
+  if (form.get("search") === "") return request;
+  const translated = form.with("query", await translateSearchParameter(request));
+  setAuditDetails(call.request, { form: translated });
+  return { ...request, form: translated };
 }

@@ -45,6 +45,10 @@ import {
 } from "../http/route-docs.ts";
 import { warningHeaders } from "../http/warnings.ts";
 
+const SEARCH = parameter(
+  "search",
+  "In place of `query`: a search, such as `level=error timeout`. Every route that reads a log query takes it, except `tail`.",
+);
 const CURSOR = parameter(
   "cursor",
   "`true` requests a cursor; pass the returned cursor to get the next page.",
@@ -161,7 +165,7 @@ export function queryRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
       errorsEndWithNewline: false,
       ...READ_GROUP,
       summary: "Range query: lines, or metric values at each step.",
-      parameters: [...RANGE, STRICT, CURSOR, STREAM, ...CONTEXT_PARAMETERS],
+      parameters: [...RANGE, SEARCH, STRICT, CURSOR, STREAM, ...CONTEXT_PARAMETERS],
       responses: {
         200: jsonResponseDoc(
           "Streams or a matrix, with statistics.",

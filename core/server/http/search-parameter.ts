@@ -1,0 +1,35 @@
+/** The parameter `search`, which takes the search syntax in place of LogQL in `query`. */
+import { splitInput } from "../../logql/search/input.ts";
+import { translateForStreams } from "../../logql/search/stream-labels.ts";
+import { BadRequest } from "../../model/errors.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import type { QueryService } from "../../ports/query-service.ts";
+import type { Form } from "./form.ts";
+import { parseBounds } from "./params.ts";
+
+interface SearchRequest {
+  readonly form: Form;
+  readonly now: bigint;
+  readonly tenants: readonly Tenant[];
+  readonly service: QueryService;
+  execute<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T>;
+}
+
+/** Returns the LogQL of the request's search. */
+export async function translateSearchParameter(request: SearchRequest): Promise<string> {
+  const { form, now, service, tenants, execute } = request;
+  // A server that does not know `search` would run `query` alone, and return too many lines.
+  if (form.get("query") !== "")
+    throw new BadRequest("use either query or search; a search may start with a log query");
+  const bounds = parseBounds(form, now);
+  let isIncomplete = false;
+  const warn = () => {
+    isIncomplete = true;
+  };
+  const input = splitInput(form.get("search"));
+  const logql = await translateForStreams(input, (matchers) =>
+    execute((signal) => service.labelNames(tenants, { ...bounds, matchers, warn }, signal)),
+  );
+  // Without the full list of labels, every field is looked for in the lines, which is only slower.
+  return isIncomplete ? await translateForStreams(input, async () => []) : logql;
+}
