@@ -10,6 +10,8 @@ export const COMMANDS: Record<string, (args?: readonly string[]) => Promise<Comm
   serve: async () => (await import("./serve/serve.ts")).command,
   query: async () => (await import("./query/query.ts")).command,
   summary: async () => (await import("./summary/summary.ts")).command,
+  alerts: async () => (await import("./alerts.ts")).command,
+  outliers: async () => (await import("./outliers.ts")).command,
   mcp: async () => (await import("./mcp/mcp.ts")).command,
   tail: async () => (await import("./tail/tail.ts")).command,
   ingest: async () => (await import("./ingest/ingest.ts")).command,
@@ -47,10 +49,11 @@ export const SUBCOMMAND_NAMES: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Describes every command, followed by those of its subcommands that have their own definition. */
-export async function describeCommands(): Promise<CommandDescription[]> {
+export async function describeCommands(onlyName?: string): Promise<CommandDescription[]> {
   const { describeCommand } = await import("./help/command-descriptions.ts");
   const descriptions: CommandDescription[] = [];
   for (const [name, load] of Object.entries(COMMANDS)) {
+    if (onlyName !== undefined && name !== onlyName) continue;
     const command = await load();
     const subcommandNames = SUBCOMMAND_NAMES[name] ?? [];
     descriptions.push(await describeCommand(name, command, subcommandNames));

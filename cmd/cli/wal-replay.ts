@@ -10,6 +10,7 @@ import { LocalWalDisk } from "../../adapters/disk/log-disk.ts";
 import { Ingester } from "../../core/ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../core/ingest/ingester/settings.ts";
 import { WalLines } from "../../core/ingest/ingester/wal-lines.ts";
+import { type CompiledMatcher, compileMatcher, matchesAll } from "../../core/lib/labels/matcher.ts";
 import { pluralize } from "../../core/lib/text/pluralize.ts";
 import { NOOP_METER } from "../../core/ports/meter.ts";
 import { type DiskIdentity, IdentityFile } from "../../core/storage/wal/identity-file.ts";
@@ -17,15 +18,23 @@ import { replay } from "../../core/storage/wal/replay.ts";
 import type { Damage } from "../../core/storage/wal/segment-reader.ts";
 import { stderrLogger } from "../platform/logger.ts";
 import { runtime } from "../platform/runtime.ts";
+import { tryParseQuery } from "../query/user-query.ts";
 import { COMMAND_LIMITS } from "../stores/command-limits.ts";
 import { openWritableBuckets } from "../stores/open-buckets.ts";
-import { parseFlags, UsageError } from "../terminal/flags.ts";
+import { expandAngleSelectors } from "../terminal/angle-selectors.ts";
+import { parseFlags, rejectExtraArgs, rejectFlags, UsageError } from "../terminal/flags.ts";
 import { LineFormat } from "../terminal/line-format.ts";
+import { reportOmissions } from "../terminal/omissions.ts";
 import { Output } from "../terminal/output.ts";
 import { buildLineOptions, LINE_FORMAT_ARGS, REPEATABLE_LINE_FLAGS } from "./query/query-flags.ts";
 
 const args: ArgsDef = {
   dir: { type: "positional", description: "WAL directory", required: true },
+  selector: {
+    type: "positional",
+    description: "Print only the streams that match this selector",
+    required: false,
+  },
   verify: {
     type: "boolean",
     description: "Print no lines; on damage, print its location, store nothing and exit with 1",
@@ -46,7 +55,7 @@ export const command = defineCommand({
     description: `Print, verify or store a lokits or Loki write-ahead log
 
 Examples:
-  lokits wal-replay /var/loki/wal --output jsonl
+  lokits wal-replay /var/loki/wal '{app="shop"}' --output jsonl
   lokits wal-replay /var/loki/wal --verify
   lokits wal-replay /var/loki/wal --store file:///srv/loki`,
   },
@@ -56,9 +65,13 @@ Examples:
 
 async function walReplay(rawArgs: readonly string[]): Promise<number> {
   const flags = parseFlags(rawArgs, { args, repeatable: REPEATABLE_LINE_FLAGS });
-  const [dir] = flags.positionals;
+  const [dir, selector] = flags.positionals;
   if (dir === undefined) throw new UsageError("a WAL directory is required");
-  if (flags.isEnabled("stdin")) console.error("warning: --stdin has no effect on wal-replay");
+  rejectExtraArgs(flags, args);
+  rejectFlags(flags, ["stdin"], "on a WAL");
+  if (!flags.wasPassed("store")) rejectFlags(flags, ["config.file"], "without --store");
+  if (selector !== undefined) rejectFlags(flags, ["store", "verify"], "with a selector");
+  const matchers = selector === undefined ? [] : parseWalSelector(selector);
   const disk = new LocalWalDisk(dir);
   const names = existsSync(dir) ? readdirSync(dir) : [];
   // A WAL consists of numbered segments and of checkpoints named `checkpoint.N`.
@@ -97,6 +110,7 @@ async function walReplay(rawArgs: readonly string[]): Promise<number> {
     async (record) => {
       for await (const entry of lines.read(record)) {
         if (tenant !== undefined && entry.tenant !== tenant) continue;
+        if (!matchesAll(matchers, entry.labels)) continue;
         count++;
         if (verify) continue;
         for (const text of format.formatEntries([entry], [])) await output.line(text);
@@ -105,6 +119,7 @@ async function walReplay(rawArgs: readonly string[]): Promise<number> {
     { onDamage, expected },
   );
   await output.flush();
+  reportOmissions(flags, { hasFolded: format.hasFolded });
   console.error(
     `${pluralize(count, "line")} in ${pluralize(report.records, "record")} of ${report.segments} segments, ${report.bytes} bytes; ` +
       `${report.corrupt} damaged records, ${report.torn} torn tails, ${report.holes} holes`,
@@ -116,6 +131,15 @@ async function walReplay(rawArgs: readonly string[]): Promise<number> {
   throw new Error(
     "the WAL is damaged and nothing was stored; omit --verify to store the intact lines",
   );
+}
+
+function parseWalSelector(text: string): CompiledMatcher[] {
+  const expr = tryParseQuery(expandAngleSelectors(text));
+  if (expr?.kind !== "log" || expr.stages.length > 0)
+    throw new UsageError(
+      `expected a selector such as {app="x"} but got ${text}; to filter the lines, pipe them into lokits query`,
+    );
+  return expr.matchers.map(compileMatcher);
 }
 
 interface StoreOptions {

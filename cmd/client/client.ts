@@ -3,13 +3,12 @@
  * TLS, proxies and retries. Its error messages match logcli's, because scripts may depend on them.
  */
 
-import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { createSecureContext } from "node:tls";
 import { type Backoff, backoffMs } from "../../core/lib/concurrency/backoff.ts";
 import type { Transport } from "../../core/lib/net/transport.ts";
 import { fetchWithTransport } from "../platform/network.ts";
 import { resolveProxy } from "../platform/proxy.ts";
+import { isStderrTerminal } from "../platform/standard-streams.ts";
 import { VERSION } from "../platform/version.ts";
 import { UsageError } from "../terminal/flags.ts";
 import { logToStderr } from "../terminal/stderr-log.ts";
@@ -114,7 +113,7 @@ export class Client {
    * output.
    */
   logRequest(path: string, params: URLSearchParams): void {
-    if (!process.stderr.isTTY) logToStderr(this.baseUrl + withParams(path, params));
+    if (!isStderrTerminal()) logToStderr(this.baseUrl + withParams(path, params));
   }
 
   /** Returns the parsed JSON body. An error response throws with the server's message. */
@@ -171,7 +170,7 @@ export class Client {
       const hint = authHint(status, body);
       // Use a short message on a terminal unless retries are involved. Scripts always get logcli's
       // full wording.
-      if (process.stderr.isTTY && (isPermanent || this.retries === 0))
+      if (isStderrTerminal() && (isPermanent || this.retries === 0))
         return { error: new ResponseError(message + hint, status, body), isPermanent };
       const text = `${message} attempts remaining: ${isPermanent ? 0 : retriesLeft}`;
       if (retriesLeft > 0 && !isPermanent) return { error: new Error(text), isPermanent };
@@ -361,6 +360,9 @@ function readSkipVerify(options: ClientOptions): { rejectUnauthorized?: boolean 
  * Validates early, because at connection time Bun reports a bad file as a possible typo in the URL.
  */
 function validateTls(options: { ca?: string; cert?: string; key?: string }, problem: string): void {
+  // Few commands have certificates, and these modules would slow down the start of all.
+  const { createPrivateKey, X509Certificate } = process.getBuiltinModule("node:crypto");
+  const { createSecureContext } = process.getBuiltinModule("node:tls");
   try {
     createSecureContext(options);
     // Deno accepts a key that does not match the certificate.
@@ -373,9 +375,7 @@ function validateTls(options: { ca?: string; cert?: string; key?: string }, prob
 }
 
 function chooseProxy(options: ClientOptions): string | undefined {
-  const { env } = process;
   const url = new URL(options.address ?? "http://localhost");
-  const envProxy = resolveProxy(url, env);
   const flagProxy = options.proxyUrl;
   if (flagProxy !== undefined) {
     // The message omits the URL, which may contain a password.
@@ -383,7 +383,7 @@ function chooseProxy(options: ClientOptions): string | undefined {
       throw new UsageError("--proxy-url is not a valid URL, want http://host:port");
     return flagProxy;
   }
-  return options.usesEnvironmentProxy ? envProxy : undefined;
+  return options.usesEnvironmentProxy ? resolveProxy(url, process.env) : undefined;
 }
 
 /** Reads the file given by a flag such as `--ca-cert`. Throws UsageError if it is unreadable. */

@@ -7,8 +7,11 @@
  * - `example.com:9000`: only that port
  * Lowercase variable names are used if the uppercase ones are unset. Localhost is never proxied.
  */
-import { BlockList, isIP } from "node:net";
 import type { Env } from "./env.ts";
+
+/** Loaded on first use, because it slows down the start of commands that have no proxy. */
+const loadNet = () => process.getBuiltinModule("node:net");
+const isIP = (text: string) => loadNet().isIP(text);
 
 /** Returns the proxy's URL, or undefined for a direct connection. */
 export function resolveProxy(url: URL, env: Env): string | undefined {
@@ -54,7 +57,7 @@ function matchesEntry(entry: string, host: string, port: string): boolean {
 
 /** Whether the address equals one of the addresses or is in one of the networks. */
 function isWithin(address: string, ...networks: readonly string[]): boolean {
-  const list = new BlockList();
+  const list = new (loadNet().BlockList)();
   for (const network of networks) {
     const [base = "", bits] = network.split("/");
     // The family is 4 or 6, or 0 if this is not an IP address.

@@ -31,7 +31,11 @@ for (const [name, [text, shown]] of Object.entries(CASES))
 test("query escapes control sequences on a terminal, except with -o raw", async () => {
   await inFolder(async (cwd) => {
     await writeFile(join(cwd, "a.log"), "\x1b]0;title\x07 \x1b[32mhello\x1b[0m\n");
-    assert.match(await queryOnTerminal(cwd), /\^\[\]0;title\^G \x1b\[32mhello\x1b\[0m/);
+    assert.doesNotMatch(await queryOnTerminal(cwd), /\x1b\]|\x07/);
+    assert.match(
+      await queryOnTerminal(cwd, "-o", "default"),
+      /\^\[\]0;title\^G \x1b\[32mhello\x1b\[0m/,
+    );
     assert.match(
       await queryOnTerminal(cwd, "-o", "raw"),
       /^\x1b\]0;title\x07 \x1b\[32mhello\x1b\[0m/,

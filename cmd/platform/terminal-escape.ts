@@ -3,6 +3,7 @@
  * title, move the cursor or hide text. Colours and CRLF are kept.
  */
 import { format } from "node:util";
+import { isStderrTerminal } from "./standard-streams.ts";
 
 /**
  * Matches the single characters to escape: bidirectional overrides, and control characters except
@@ -33,7 +34,7 @@ export function escapeConsoleErrors(): void {
     const escaped = parts.map((part) =>
       typeof part === "string" ? escapeForTerminal(part) : part,
     );
-    if (process.stderr.isTTY || process.env["FORCE_COLOR"])
+    if (isStderrTerminal() || process.env["FORCE_COLOR"])
       process.stderr.write(`${format(...escaped)}\n`);
     else write(...escaped);
   };

@@ -88,6 +88,12 @@ export function rejectExtraArgs({ positionals }: Flags, args: ArgsDef): void {
   if (positionals.length > expected) throw new UsageError(`unexpected ${positionals[expected]}`);
 }
 
+/** Throws UsageError if one of the flags was passed. `situation` is, for example, "on a bucket". */
+export function rejectFlags(flags: Flags, names: readonly string[], situation: string): void {
+  const name = names.find(flags.wasPassed);
+  if (name !== undefined) throw new UsageError(`--${name} does not work ${situation}`);
+}
+
 /** Replaces long aliases with their canonical flag names. */
 function resolveAliases(rawArgs: readonly string[], args: ArgsDef): string[] {
   const names = new Map<string, string>();

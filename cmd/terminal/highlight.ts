@@ -40,13 +40,19 @@ export class Highlighter {
    */
   paint({ line, labels, match }: OutputEntry): string {
     if (line.length > MAX_LINE_LENGTH || line.includes("\x1b")) return line;
-    const marked = match === false ? line : this.#highlightMatches(line);
+    const marked = match === false ? line : this.highlight(line);
     const level = labelValue(labels, DETECTED_LEVEL) || labelValue(labels, "level");
     const colour = LEVEL_COLOURS.get(level.toLowerCase());
     return colour === undefined ? marked : `\x1b[${colour}m${marked}${DEFAULT_COLOUR}`;
   }
 
-  #highlightMatches(line: string): string {
+  matches(line: string): boolean {
+    return this.highlight(line) !== line;
+  }
+
+  /** Marks the matches, and nothing else. */
+  highlight(line: string): string {
+    if (line.length > MAX_LINE_LENGTH) return line;
     const matches = this.#patterns
       .flatMap((pattern) => pattern.findAll(line))
       .filter(({ start, end }) => end > start)

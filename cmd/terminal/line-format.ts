@@ -17,7 +17,7 @@ import { formatAnnotation } from "./github-annotation.ts";
 import { formatGrepLine } from "./grep-line.ts";
 import type { Highlighter } from "./highlight.ts";
 import type { OutputEntry, OutputMode } from "./output.ts";
-import { formatPrettyLine } from "./pretty-line.ts";
+import { PrettyFormat } from "./pretty-format.ts";
 
 export interface LineOptions {
   readonly mode: OutputMode;
@@ -38,7 +38,10 @@ export interface LineOptions {
   readonly hasMultipleFiles?: boolean;
   /** Highlights matches when colour is enabled. */
   readonly highlighter?: Highlighter | undefined;
-  readonly timestampFormat: TimestampFormat;
+  /** Undefined for the mode's default. */
+  readonly timestampFormat: TimestampFormat | undefined;
+  /** The terminal's width. It is set only for the compact form of the mode "pretty". */
+  readonly columns?: number | undefined;
 }
 
 /** Maps the values of --output-timestamp-format to Go time layouts. */
@@ -57,9 +60,26 @@ export type TimestampFormat = keyof typeof TIMESTAMP_FORMATS;
 
 export class LineFormat {
   readonly #options: LineOptions;
+  readonly #timeLayout: string;
+  readonly #pretty: PrettyFormat | undefined;
 
   constructor(options: LineOptions) {
+    const { mode, columns, timestampFormat } = options;
     this.#options = options;
+    this.#timeLayout = TIMESTAMP_FORMATS[timestampFormat ?? "rfc3339"];
+    const hasShortTimes = columns !== undefined && timestampFormat === undefined;
+    if (mode === "pretty")
+      this.#pretty = new PrettyFormat(options, hasShortTimes ? undefined : this.#timeLayout);
+  }
+
+  /** Whether a stack trace or another long entry was shortened. */
+  get hasFolded(): boolean {
+    return this.#pretty?.hasFolded === true;
+  }
+
+  /** Returns the entries as they are to be shown: a terminal gets a split trace as one. */
+  join(entries: readonly OutputEntry[]): readonly OutputEntry[] {
+    return this.#pretty?.join(entries) ?? entries;
   }
 
   /** Returns the lines to print before the first entry. */
@@ -91,6 +111,7 @@ export class LineFormat {
    * Formats each entry, without a trailing newline. The default mode omits the labels in `common`.
    */
   formatEntries(entries: readonly OutputEntry[], common: Labels): string[] {
+    if (this.#pretty !== undefined) return this.#pretty.formatEntries(entries);
     if (this.#options.mode !== "default")
       return entries.map((entry) => this.#formatOtherMode(entry));
     const shared = new Set(common.map(([name]) => name));
@@ -115,8 +136,8 @@ export class LineFormat {
 
   #formatDefault(entry: OutputEntry, labels: string): string {
     const { time, line, match } = entry;
-    const { noLabels, colour, timestampFormat, zone, highlighter } = this.#options;
-    const timeText = formatTime(time, TIMESTAMP_FORMATS[timestampFormat], zone);
+    const { noLabels, colour, zone, highlighter } = this.#options;
+    const timeText = formatTime(time, this.#timeLayout, zone);
     const text = trimSpace(line);
     if (colour === "none")
       return noLabels ? `${timeText} ${text}` : `${timeText} ${labels} ${text}`;
@@ -140,16 +161,8 @@ export class LineFormat {
 
   #formatOtherMode(entry: OutputEntry): string {
     const { mode } = this.#options;
-    const { time, line } = entry;
+    const { line } = entry;
     if (mode === "lines") return formatGrepLine(entry, this.#options);
-    if (mode === "pretty") {
-      const { timestampFormat, zone } = this.#options;
-      return formatPrettyLine(
-        entry,
-        formatTime(time, TIMESTAMP_FORMATS[timestampFormat], zone),
-        this.#options,
-      );
-    }
     if (mode === "csv") return this.#formatCsv(entry);
     if (mode === "github") return formatAnnotation(entry);
     if (mode === "raw") return line.endsWith("\n") ? line.slice(0, -1) : line;

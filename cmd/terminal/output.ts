@@ -2,10 +2,10 @@
  * Writes command results to stdout, with buffering, terminal escaping and handling of closed pipes.
  * It also defines the log entry type that all output formats print.
  */
-import { fstatSync, writeSync } from "node:fs";
+import { writeSync } from "node:fs";
 import { rawBytes } from "../../core/lib/bytes/raw-text.ts";
 import type { Labels } from "../../core/model/labels.ts";
-import { programState } from "../platform/program-state.ts";
+import { isRedirected } from "../platform/standard-streams.ts";
 import { escapeForTerminal } from "../platform/terminal-escape.ts";
 
 /** `lines` is grep's format, and `github` prints GitHub Actions annotations. */
@@ -30,17 +30,8 @@ export interface OutputEntry {
 
 const STDOUT = 1;
 
-/**
- * Whether the program writes to a file or pipe. Short commands then avoid `process.stdout`, whose
- * first use loads the stream modules and takes about 10 ms.
- */
-function isStdoutRedirected(): boolean {
-  if (!programState.isProgram || process.platform === "win32") return false;
-  return !fstatSync(STDOUT).isCharacterDevice();
-}
-
 export function isStdoutTerminal(): boolean {
-  return !isStdoutRedirected() && process.stdout.isTTY === true;
+  return !isRedirected(STDOUT) && process.stdout.isTTY === true;
 }
 
 /** Colour is enabled on a colour terminal, or as FORCE_COLOR specifies. */
@@ -109,7 +100,7 @@ export async function writeStdout(text: string): Promise<void> {
 
 async function writeUnescaped(text: string): Promise<void> {
   // A short first write bypasses `process.stdout`, which is slow to load.
-  const isDirect = isFirstWrite && text.length <= MAX_DIRECT_CHARS && isStdoutRedirected();
+  const isDirect = isFirstWrite && text.length <= MAX_DIRECT_CHARS && isRedirected(STDOUT);
   isFirstWrite = false;
   if (isDirect) return await writeDirectly(rawBytes(text));
   // Lines from files may contain invalid UTF-8, which is written unchanged.

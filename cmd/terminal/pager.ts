@@ -3,7 +3,7 @@ import type { ChildProcess } from "node:child_process";
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { escapeForTerminal } from "../platform/terminal-escape.ts";
-import { closedPipe } from "./output.ts";
+import { closedPipe, isStdoutTerminal } from "./output.ts";
 
 /**
  * Returns the pager's command, or undefined if stdout is not interactive or no pager is available.
@@ -11,7 +11,7 @@ import { closedPipe } from "./output.ts";
 export function findPager(): string | undefined {
   const { TERM, PAGER = "less" } = process.env;
   // A pseudo-terminal that reports no size is being recorded, and has no user to operate a pager.
-  const isScreen = process.stdout.isTTY === true && process.stdout.rows > 1;
+  const isScreen = isStdoutTerminal() && process.stdout.rows > 1;
   if (!isScreen || TERM === "dumb" || PAGER === "" || PAGER === "cat") return undefined;
   return isOnPath(PAGER.split(" ")[0]!) ? PAGER : undefined;
 }

@@ -2,7 +2,9 @@
  * The progress bar of long commands, such as `ingest [####----] 5000 lines, 12.0 MB/s, 3s left`. It
  * is drawn on stderr, and only if that is a terminal.
  */
+
 import { systemClock } from "../../adapters/runtime/bun/clock.ts";
+import { isStderrTerminal } from "../platform/standard-streams.ts";
 
 const REDRAW_MS = 200;
 /** The remaining time is not estimated before this much has elapsed. */
@@ -31,7 +33,7 @@ export class Progress {
     this.#showsRate = showsRate;
     this.#title = title;
     this.#unit = unit;
-    this.#isVisible = !quiet && process.stderr.isTTY === true;
+    this.#isVisible = !quiet && isStderrTerminal();
   }
 
   /**

@@ -5,7 +5,7 @@ import {
   type TimeContext,
 } from "../../core/analysis/logfile/time-expression.ts";
 import { parseGoDuration, parsePromDuration } from "../../core/lib/go/duration.ts";
-import { type Flags, UsageError } from "./flags.ts";
+import { type Flags, rejectFlags, UsageError } from "./flags.ts";
 import { resolveTimezone } from "./timezone.ts";
 
 /** A time range in Unix nanoseconds. */
@@ -16,6 +16,7 @@ export interface Window {
 }
 
 export function parseTimeRangeFlags(flags: Flags, now: bigint): Window {
+  if (flags.wasPassed("from")) rejectFlags(flags, ["since"], "with --from");
   const range = { from: flags.text("from"), to: flags.text("to"), since: flags.text("since") };
   return parseTimeRange(range, { zone: resolveTimezone(flags), now, prefersPast: true });
 }
@@ -44,13 +45,6 @@ export function defaultToLastHour(
 ): { start: bigint; end: bigint } {
   const resolvedEnd = end ?? now;
   return { start: start ?? resolvedEnd - HOUR, end: resolvedEnd };
-}
-
-/** Says that a server's default range applies, so that nobody takes the result for all the data. */
-export function noteDefaultRange(flags: Flags): void {
-  if (["from", "since"].some(flags.wasPassed) || flags.isEnabled("quiet")) return;
-  const hour = flags.wasPassed("to") ? "the hour before --to" : "the last hour";
-  console.error(`Searching ${hour}. For another range, add --since or --from.`);
 }
 
 /** Parses the value of a time flag. Throws UsageError if it is invalid. */

@@ -80,8 +80,7 @@ const args: ArgsDef = {
   "max-queries": {
     type: "string",
     valueHint: "N",
-    default: "500",
-    description: "Skip the queries after this many",
+    description: "Skip the queries after this many; by default all are compared",
   },
   output: {
     type: "enum",
@@ -130,7 +129,7 @@ async function compare(rawArgs: readonly string[]): Promise<number> {
   const flags = parseFlags(rawArgs, { args, repeatable, environment });
   if (flags.positionals.length === 0 && flags.text("grafana") === undefined)
     throw new UsageError("--grafana, dashboards, rule files or a query log are required");
-  const maxQueries = flags.integer("max-queries", 1)!;
+  const maxQueries = flags.integer("max-queries", 1) ?? Number.POSITIVE_INFINITY;
   const variables = { overrides: parseOverrides(flags), usedOverrides: new Set<string>() };
   const isQuiet = flags.isEnabled("quiet");
   const { reference, candidate } = openServers(flags);

@@ -1,5 +1,6 @@
 /** Generates the completion script for bash 4. It does not need the bash-completion package. */
 import type { CommandDescription } from "../help/command-descriptions.ts";
+import { LABEL_COMMANDS } from "./label-commands.ts";
 
 export function generateBashCompletion(commands: readonly CommandDescription[]): string {
   const names = commands.filter((command) => !isSubcommand(command)).map(({ name }) => name);
@@ -15,7 +16,7 @@ export function generateBashCompletion(commands: readonly CommandDescription[]):
   return `# bash completion for lokits
 _lokits() {
   local cur="\${COMP_WORDS[COMP_CWORD]}" prev="\${COMP_WORDS[COMP_CWORD-1]}"
-  local command="" action="" words="" at
+  local command="" action="" words="" at rest
   # Bash splits --name=value into three words.
   if [ "$cur" = "=" ]; then cur=""
   elif [ "$prev" = "=" ]; then prev="\${COMP_WORDS[COMP_CWORD-2]}"
@@ -34,6 +35,16 @@ ${formatCommandValueCases(commands).join("\n")}
   esac
   case "$prev" in
 ${formatValueCases(commands).join("\n")}
+  esac
+  case "$command" in
+    ${LABEL_COMMANDS.join("|")})
+      if [[ "$cur" != -* ]]; then
+        while IFS= read -r rest; do
+          COMPREPLY+=("\${cur#[\\'\\"]}$rest")
+        done < <("\${COMP_WORDS[0]}" completion labels "\${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null)
+        if [[ "\${COMPREPLY[0]-}" == *= ]]; then compopt -o nospace 2>/dev/null; fi
+        if ((\${#COMPREPLY[@]})); then return; fi
+      fi ;;
   esac
   case "$command $action" in
 ${subcommandCases.join("\n")}

@@ -3,7 +3,7 @@
  * definitions.
  */
 import { type ArgsDef, type CommandDef, defineCommand } from "citty";
-import { parseFlags, UsageError } from "../../terminal/flags.ts";
+import { parseFlags, rejectExtraArgs, UsageError } from "../../terminal/flags.ts";
 import { writeStdout } from "../../terminal/output.ts";
 import type { CommandDescription } from "../help/command-descriptions.ts";
 import { generateBashCompletion } from "./bash.ts";
@@ -22,6 +22,8 @@ export const completionCommand = (
       name: "completion",
       description: `Print a shell completion script
 
+It also completes label names and values, from the server or bucket that the command would read.
+
 Examples:
   lokits completion bash > /etc/bash_completion.d/lokits
   lokits completion zsh > "\${fpath[1]}/_lokits"
@@ -29,7 +31,12 @@ Examples:
     },
     args,
     run: async ({ rawArgs }) => {
-      const [shell] = parseFlags(rawArgs, { args: {} }).positionals;
+      // The scripts call this with the words that have been typed.
+      if (rawArgs[0] === "labels")
+        return await (await import("./label-candidates.ts")).printLabelCandidates(rawArgs.slice(1));
+      const flags = parseFlags(rawArgs, { args });
+      rejectExtraArgs(flags, args);
+      const [shell] = flags.positionals;
       const generate =
         shell !== undefined && Object.hasOwn(GENERATORS, shell) ? GENERATORS[shell] : undefined;
       if (generate === undefined)

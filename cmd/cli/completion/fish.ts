@@ -1,8 +1,19 @@
 /** Generates the fish completion script, with one `complete` line for each command and option. */
 import type { CommandDescription } from "../help/command-descriptions.ts";
+import { LABEL_COMMANDS } from "./label-commands.ts";
 
 export function generateFishCompletion(commands: readonly CommandDescription[]): string {
-  const lines = ["# fish completion for lokits"];
+  const lines = [
+    "# fish completion for lokits",
+    `function __lokits_find_labels
+  set -l words (commandline -opc)
+  set -l token (commandline -ct | string trim -l -c \\')
+  string match -q -- '-*' "$token"; and return 1
+  set -g __lokits_labels "$token"($words[1] completion labels $words[2..-1] "$token" 2>/dev/null)
+  set -q __lokits_labels[1]
+end`,
+    `complete -c lokits -n '__fish_seen_subcommand_from ${LABEL_COMMANDS.join(" ")}; and __lokits_find_labels' -f -a '$__lokits_labels'`,
+  ];
   for (const command of commands) {
     const { name, summary, subcommandNames } = command;
     const words = name.split(" ");

@@ -1,5 +1,6 @@
 /** Generates the zsh completion script, with option descriptions. */
 import type { CommandDescription } from "../help/command-descriptions.ts";
+import { LABEL_COMMANDS } from "./label-commands.ts";
 
 export function generateZshCompletion(commands: readonly CommandDescription[]): string {
   // A name with a space, such as "compact verify", is a subcommand.
@@ -23,8 +24,15 @@ ${subcommandCases.join("\n")}
     esac ;;`;
   });
   return `#compdef lokits
+_lokits_labels() {
+  local -a rests=(\${(f)"$("\${typed[1]}" completion labels "\${(@)typed[2,-2]}" "$PREFIX" 2>/dev/null)"})
+  if (( ! $#rests )); then _files
+  elif [[ $rests[1] == *= ]]; then compadd -Q -S '' -- "$PREFIX"\${^rests}
+  else compadd -Q -- "$PREFIX"\${^rests}
+  fi
+}
 _lokits() {
-  local -a commands
+  local -a commands typed=("\${(@)words[1,CURRENT]}")
   commands=(
 ${names.join("\n")}
   )
@@ -62,7 +70,10 @@ function printArguments(command: CommandDescription): string {
     return [...letter, ...words];
   });
   if (subcommandNames.length > 0) specs.push(`'1:action:(${subcommandNames.join(" ")})'`);
-  else if (positionals.length > 0) specs.push("'*:argument:_files'");
+  else if (positionals.length > 0)
+    specs.push(
+      `'*:argument:${LABEL_COMMANDS.includes(command.name) ? "_lokits_labels" : "_files"}'`,
+    );
   return `_arguments -s ${specs.join(" \\\n      ")}`;
 }
 

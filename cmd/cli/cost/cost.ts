@@ -7,7 +7,7 @@ import { CLIENT_ARGS, GLOBAL_ARGS } from "../../client/client-flags.ts";
 import { getListField } from "../../client/response.ts";
 import { print } from "../../terminal/output.ts";
 import { openApi, parseApiFlags } from "../logcli/loki-api.ts";
-import { hasBucketFlag, STORE_ARGS, STRICT_ARG, TIME_RANGE_ARGS } from "../query/query-flags.ts";
+import { readsBucket, STORE_ARGS, STRICT_ARG, TIME_RANGE_ARGS } from "../query/query-flags.ts";
 import { renderJsonLines, renderText } from "./render.ts";
 
 const args: ArgsDef = {
@@ -58,7 +58,7 @@ async function cost(rawArgs: readonly string[]): Promise<number> {
       );
     });
   // The queries are listed first, because the report would be one of them.
-  const queries = hasBucketFlag(flags)
+  const queries = readsBucket(flags)
     ? []
     : getListField<QueryCost>(await get("top_queries"), "data");
   const params = api.timeRangeParams();

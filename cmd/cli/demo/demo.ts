@@ -7,7 +7,7 @@ import { type ArgsDef, defineCommand } from "citty";
 import { nsToMs } from "../../../core/model/time.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { StoreSink } from "../../stores/import/sinks.ts";
-import { parseFlags, UsageError } from "../../terminal/flags.ts";
+import { parseFlags, rejectExtraArgs, UsageError } from "../../terminal/flags.ts";
 import { writeStdout } from "../../terminal/output.ts";
 import { generateShopLogs } from "./shop-logs.ts";
 
@@ -45,6 +45,7 @@ Examples:
 
 async function demo(rawArgs: readonly string[]): Promise<number> {
   const flags = parseFlags(rawArgs, { args });
+  rejectExtraArgs(flags, args);
   const { positionals } = flags;
   if (flags.isEnabled("serve")) {
     if (positionals.length > 0)

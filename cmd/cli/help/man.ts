@@ -1,6 +1,7 @@
 /** `lokits man`: generates the manual page in troff format from the command definitions. */
 import { type CommandDef, defineCommand } from "citty";
 import { VERSION } from "../../platform/version.ts";
+import { parseFlags, rejectExtraArgs } from "../../terminal/flags.ts";
 import { writeStdout } from "../../terminal/output.ts";
 import type { CommandDescription, OptionDescription } from "./command-descriptions.ts";
 
@@ -14,7 +15,8 @@ Examples:
   lokits man | man -l -
   lokits man > /usr/local/share/man/man1/lokits.1`,
     },
-    run: async () => {
+    run: async ({ rawArgs }) => {
+      rejectExtraArgs(parseFlags(rawArgs, { args: {} }), {});
       await writeStdout(formatManPage(await describeCommands()));
       return 0;
     },

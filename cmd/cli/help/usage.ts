@@ -220,6 +220,8 @@ const COMMON_OPTIONS: Readonly<Record<string, readonly string[]>> = {
     "addr",
   ],
   doctor: ["config.file", "loki-version", "addr", "output", "strict", "timeout"],
+  alerts: ["output", "addr", "org-id"],
+  outliers: ["since", "from", "to", "baseline-from", "baseline-to", "output", "store", "addr"],
   "wal-replay": ["verify", "store", "output", "org-id"],
 };
 

@@ -31,14 +31,16 @@ import {
 } from "../../stores/import/line-reader.ts";
 import { type Sink, StoreSink } from "../../stores/import/sinks.ts";
 import { createTimestampParser } from "../../stores/import/timestamps.ts";
-import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
+import { type Flags, parseFlags, rejectFlags, UsageError } from "../../terminal/flags.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { warn } from "../../terminal/stderr-log.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
 import {
+  getStore,
   MULTILINE_ARG,
   PLAIN_ARG,
   parseLabelFlag,
+  SERVER_FLAGS,
   TIME_FIELD_ARG,
   TIME_FORMAT_ARG,
 } from "../query/query-flags.ts";
@@ -54,7 +56,7 @@ const args: ArgsDef = {
   ...CLIENT_ARGS,
   store: {
     type: "string",
-    description: "Bucket to write to, without a server",
+    description: "Bucket to write to, without a server (LOKITS_STORE)",
     valueHint: "BUCKET",
   },
   "config.file": {
@@ -121,6 +123,7 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
     repeatable: ["label", ...REPEATABLE_CLIENT_FLAGS],
     environment: CLIENT_ENVIRONMENT,
   });
+  rejectUnusedFlags(flags);
   const userLabels = createLabels(new Map(flags.list("label").map(parseLabelFlag)));
   const fromJson = flags.isEnabled("from-json");
   const isStdin = flags.positionals.length === 0;
@@ -141,7 +144,6 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
   });
   const { inputs } = files;
   inputs.flatMap(({ formatWarning }) => formatWarning ?? []).forEach(warn);
-  warnAboutUnusedFlags(flags);
   // This keeps repeated lines from being dropped as duplicates.
   const distinct = new DistinctEntries({ comparesMetadata: fromJson });
   const sink = await openSink(flags, distinct);
@@ -224,19 +226,16 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
   return wasFullyRead(files) ? 0 : 1;
 }
 
-function warnAboutUnusedFlags(flags: Flags): void {
-  const warnUnused = (condition: string, names: readonly string[]) => {
-    for (const name of names.filter(flags.wasPassed)) warn(`--${name} has no effect ${condition}`);
-  };
-  if (flags.text("store") === undefined)
-    warnUnused("without --store", ["store-config", "config.file"]);
-  else warnUnused("with --store", ["addr"]);
-  if (flags.isEnabled("from-json")) warnUnused("with --from-json", ["detect-level"]);
+function rejectUnusedFlags(flags: Flags): void {
+  if (getStore(flags) === undefined)
+    rejectFlags(flags, ["store-config", "config.file"], "without --store");
+  else rejectFlags(flags, SERVER_FLAGS, "on a bucket");
+  if (flags.isEnabled("from-json")) rejectFlags(flags, ["detect-level"], "with --from-json");
 }
 
 /** Opens the destination of the lines: the bucket of --store, or else the server. */
 async function openSink(flags: Flags, distinct: DistinctEntries): Promise<Sink> {
-  const store = flags.text("store");
+  const store = getStore(flags);
   if (store === undefined) return new ServerSink(flags, distinct);
   return await StoreSink.open({
     store,

@@ -2,14 +2,15 @@
  * `lokits delete create|list|cancel`: manages log deletion requests through a server's delete API.
  */
 import { type ArgsDef, type CommandDef, defineCommand } from "citty";
+import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { printSeconds } from "../../../core/model/time.ts";
 import { Client, withParams } from "../../client/client.ts";
 import { parseClientOptions } from "../../client/client-flags.ts";
 import { getListField, readResponseJson } from "../../client/response.ts";
-import { runtime } from "../../platform/runtime.ts";
-import { type Flags, UsageError } from "../../terminal/flags.ts";
+import { type Flags, rejectFlags, UsageError } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
 import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
+import { STORE_ARGS } from "../query/query-flags.ts";
 import { API_ARGS, parseApiFlags } from "./loki-api.ts";
 
 const args: ArgsDef = {
@@ -51,9 +52,13 @@ const PATH = "/loki/api/v1/delete";
 
 async function run(rawArgs: readonly string[]): Promise<number> {
   const flags = parseApiFlags(rawArgs, { args });
-  if (flags.text("store") !== undefined)
-    throw new UsageError("lokits delete needs a server; it does not take --store");
-  const [action] = flags.positionals;
+  rejectFlags(flags, Object.keys(STORE_ARGS), "here: lokits delete needs a server");
+  const [action, query] = flags.positionals;
+  if (action !== "cancel") rejectFlags(flags, ["request-id", "force"], "without cancel");
+  if (action === "list" || action === "cancel") {
+    rejectFlags(flags, ["from", "to", "since", "max-interval"], `with ${action}`);
+    if (query !== undefined) throw new UsageError(`unexpected ${query}`);
+  }
   switch (action) {
     case "create":
       return await create(flags);
@@ -70,7 +75,7 @@ async function create(flags: Flags): Promise<number> {
   const [, query] = flags.positionals;
   if (query === undefined)
     throw new UsageError("a query is required to select the lines to delete");
-  const now = runtime.clock.now();
+  const now = systemClock.now();
   const { start, end = now } = parseTimeRangeFlags(flags, now);
   if (start === undefined)
     throw new UsageError("a time range is required: add --since, or --from and optionally --to");

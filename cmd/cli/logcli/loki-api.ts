@@ -4,13 +4,13 @@
  */
 
 import type { ArgsDef } from "citty";
+import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import {
   CLIENT_ARGS,
   CLIENT_ENVIRONMENT,
   GLOBAL_ARGS,
   REPEATABLE_CLIENT_FLAGS,
 } from "../../client/client-flags.ts";
-import { runtime } from "../../platform/runtime.ts";
 import { buildWindowParams, openRemoteSource } from "../../query/remote-source.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import {
@@ -20,7 +20,8 @@ import {
   rejectExtraArgs,
   UsageError,
 } from "../../terminal/flags.ts";
-import { noteDefaultRange, parseTimeRangeFlags } from "../../terminal/time-flags.ts";
+import { reportOmissions } from "../../terminal/omissions.ts";
+import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
 import { reportIncomplete } from "../query/exit-code.ts";
 import {
   OUTPUT_ARG,
@@ -74,9 +75,9 @@ export async function openApi(flags: Flags): Promise<LokiApi> {
     quiet: flags.isEnabled("quiet"),
     isStrict: false,
   });
-  if (source.kind === "server") noteDefaultRange(flags);
   const warnings = new Set<string>();
-  const range = await buildWindowParams(source, parseTimeRangeFlags(flags, runtime.clock.now()));
+  reportOmissions(flags, { hasDefaultRange: source.kind === "server" });
+  const range = await buildWindowParams(source, parseTimeRangeFlags(flags, systemClock.now()));
   const get: LokiApi["get"] = async (path, params) => {
     try {
       const body = await source.get(path, params);

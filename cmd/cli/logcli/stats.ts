@@ -4,6 +4,7 @@ import { printByteSize } from "../../../core/lib/go/byte-size.ts";
 import { getListField, getNumberField } from "../../client/response.ts";
 import { UsageError } from "../../terminal/flags.ts";
 import { print, wantsColour } from "../../terminal/output.ts";
+import { readsBucket } from "../query/query-flags.ts";
 import { API_ARGS, type LokiApi, openApi, parseApiFlags } from "./loki-api.ts";
 
 const args: ArgsDef = {
@@ -38,8 +39,8 @@ async function stats(rawArgs: readonly string[]): Promise<number> {
   const entries = getNumberField(body, "entries");
   // The stats endpoint counts a stream once for each day, as Loki does. For a bucket, count
   // distinct streams instead. A server's number is printed unchanged, to match logcli.
-  const isBucket = flags.text("store") !== undefined || flags.text("config.file") !== undefined;
-  const streams = isBucket && streamDays > 1 ? await countStreams(api, query) : streamDays;
+  const streams =
+    readsBucket(flags) && streamDays > 1 ? await countStreams(api, query) : streamDays;
   if (flags.text("output") === "jsonl") {
     await print([JSON.stringify({ bytes, chunks, streams, entries })]);
     return api.finish();

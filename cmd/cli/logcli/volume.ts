@@ -7,7 +7,7 @@ import { parseQueryResult } from "../../client/query-result.ts";
 import { UsageError } from "../../terminal/flags.ts";
 import { formatMetricJson, formatMetricJsonLines } from "../../terminal/metric-format.ts";
 import { formatMetricTable, tableWidth } from "../../terminal/metric-table.ts";
-import { print, writeStdout } from "../../terminal/output.ts";
+import { isStdoutTerminal, print, writeStdout } from "../../terminal/output.ts";
 import { parseDuration } from "../../terminal/time-flags.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
 import { API_ARGS, openApi, parseApiFlags } from "./loki-api.ts";
@@ -89,7 +89,7 @@ async function volume(
   if (result.kind === "streams")
     throw new Error("the server returned log lines instead of volumes");
   if (flags.text("output") === "jsonl") await print(formatMetricJsonLines(result));
-  else if (flags.isEnabled("table") || process.stdout.isTTY === true)
+  else if (flags.isEnabled("table") || isStdoutTerminal())
     await print(formatMetricTable(result, { zone: resolveTimezone(flags), width: tableWidth() }));
   else await writeStdout(formatMetricJson(result));
   return api.finish();

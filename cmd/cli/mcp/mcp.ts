@@ -13,6 +13,7 @@ import { parseFlags, UsageError } from "../../terminal/flags.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
 import {
   parseRemoteLocation,
+  readsBucket,
   STORE_ARGS,
   STRICT_ARG,
   TIME_FIELD_ARG,
@@ -56,8 +57,11 @@ Examples:
       ["store", "config.file"].some(flags.wasPassed),
       flags.wasPassed("addr"),
     ].filter(Boolean).length;
-    // Without a source on the command line, the address may still come from LOKI_ADDR.
-    if (sourceCount > 1 || (sourceCount === 0 && flags.text("addr") === undefined))
+    // Without a source on the command line, the address may still come from a variable.
+    if (
+      sourceCount > 1 ||
+      (sourceCount === 0 && flags.text("addr") === undefined && !readsBucket(flags))
+    )
       throw new UsageError("specify one source: files, --store or --addr");
     if (!hasFiles && ["time-format", "timestamp-field"].some(flags.wasPassed))
       throw new UsageError("--time-format and --timestamp-field are for files");

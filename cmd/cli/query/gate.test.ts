@@ -136,7 +136,11 @@ const CASES: readonly { args: string[]; code: number; output: RegExp | string }[
     code: USAGE_ERROR,
     output: /--follow does not work on a bucket/,
   },
-  { args: ["boom", "plain.log", "--step", "1m"], code: 0, output: /--step has no effect/ },
+  {
+    args: ["boom", "plain.log", "--step", "1m"],
+    code: USAGE_ERROR,
+    output: /--step does not work/,
+  },
   {
     args: ["error: could", "colour.log", FAIL_ON_MATCH],
     code: CONDITION_MET,

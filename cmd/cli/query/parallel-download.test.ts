@@ -85,7 +85,7 @@ test("--since 2h splits into exactly four 30-minute parts", async () => {
   );
 });
 
-test("unwritable parts and ineffective flags are reported, and metric queries are not split", async () => {
+test("unwritable parts and ineffective flags are reported", async () => {
   await withFakeLoki(
     (received) =>
       received.params.get("query")!.startsWith("{")
@@ -130,11 +130,10 @@ test("unwritable parts and ineffective flags are reported, and metric queries ar
           "--limit",
           "1",
         );
-        assert.match(singleWorker.stderr, /no parts are written: .* of 2 or more\n/);
-        assert.equal(
-          (await run("query", 'rate({a="b"}[1m])', ...PARALLEL_FLAGS, "-q")).stdout,
-          "[]",
-        );
+        assert.match(singleWorker.stderr, /--part-path-prefix does not work without --parallel/);
+        const metric = await run("query", 'rate({a="b"}[1m])', ...PARALLEL_FLAGS, "-q");
+        assert.match(metric.stderr, /--parallel-max-workers does not work on a metric query/);
+        assert.deepEqual([singleWorker.code, metric.code], [2, 2]);
       });
     },
   );

@@ -13,13 +13,14 @@ import { formatTime } from "../../../core/lib/go/time-layout.ts";
 import { STRICT_HEADER } from "../../../core/model/warnings.ts";
 import { parseClientOptions } from "../../client/client-flags.ts";
 import type { BoundedQuery } from "../../query/server/pagination.ts";
-import { isMetric, requireComplete, type UserQuery } from "../../query/user-query.ts";
+import { requireComplete, type UserQuery } from "../../query/user-query.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
+import { reportOmissions } from "../../terminal/omissions.ts";
 import { getWriter, Output } from "../../terminal/output.ts";
 import { logToStderr } from "../../terminal/stderr-log.ts";
-import { noteDefaultRange, parseDuration } from "../../terminal/time-flags.ts";
+import { parseDuration } from "../../terminal/time-flags.ts";
 import { Printer } from "./print.ts";
-import { buildLineOptions } from "./query-flags.ts";
+import { buildLineOptions, readsBucket } from "./query-flags.ts";
 
 export const PARTS_ARGS: ArgsDef = {
   "parallel-duration": {
@@ -65,15 +66,8 @@ export function planParts(flags: Flags, userQuery: UserQuery): PartsPlan | undef
   // Any integer is accepted, because a value below 1 only causes a warning.
   const workers = flags.integer("parallel-max-workers", Number.NEGATIVE_INFINITY) ?? 1;
   if (workers < 1) logToStderr("parallel-max-workers must be greater than 0, defaulting to 1.");
-  if (workers <= 1) {
-    if (flags.text("part-path-prefix") !== undefined && !flags.isEnabled("quiet"))
-      logToStderr(
-        "no parts are written: --part-path-prefix needs a --parallel-max-workers of 2 or more",
-      );
-    return undefined;
-  }
-  if (isMetric(userQuery.text)) return undefined;
-  if (flags.text("store") !== undefined || flags.isEnabled("stdin") || flags.positionals.length > 1)
+  if (workers <= 1) return undefined;
+  if (readsBucket(flags) || flags.isEnabled("stdin") || flags.positionals.length > 1)
     throw new UsageError("--parallel-max-workers applies only to servers, not to buckets or files");
   if (instantTime !== undefined || explain !== undefined || around !== undefined)
     throw new UsageError("--parallel-max-workers cannot be combined with --now, --explain or -C");
@@ -124,7 +118,7 @@ export async function downloadParts(
   const headers = { ...server.headers, [STRICT_HEADER]: `${isStrict}` };
   const client = new Client({ ...server, headers }, "Query failed");
   const quiet = flags.isEnabled("quiet");
-  noteDefaultRange(flags);
+  reportOmissions(flags, { hasDefaultRange: true });
   const parts = splitIntoParts(
     { ...withDefaultTimeRange(userQuery), limit: Number.POSITIVE_INFINITY },
     plan,

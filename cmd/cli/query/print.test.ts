@@ -55,6 +55,8 @@ test("colour needs a terminal without NO_COLOR, and --colored-output colours by 
         "-q",
         "--limit",
         "2",
+        "-o",
+        "default",
       ];
       const stamp = "2026-11-23T06:55:45Z";
       const text = (paintedOne: string, paintedTwo: string) =>

@@ -18,6 +18,12 @@ import { logToStderr } from "../../terminal/stderr-log.ts";
 import { labelFilterNotes, type PrinterOptions } from "./query-flags.ts";
 import { formatStats } from "./statistics.ts";
 
+export interface CountResponse {
+  readonly kind: "count";
+  readonly count: number;
+  readonly diagnostics: Diagnostics;
+}
+
 /** Writes to the pager if there is one, else to stdout. */
 export function createOutput({ mode, pager }: Pick<PrinterOptions, "mode" | "pager">): Output {
   return new Output(pager === undefined ? getWriter(mode) : (text) => pager.write(text));
@@ -40,7 +46,7 @@ export class Printer {
   }
 
   /** Prints the result and its warnings. Returns the number of matching lines or samples. */
-  async print(response: QueryResponse): Promise<number> {
+  async print(response: QueryResponse | CountResponse): Promise<number> {
     this.#diagnostics = response.diagnostics;
     const found = await this.#print(response).finally(() => this.#output.flush());
     await this.#options.pager?.close();
@@ -51,13 +57,16 @@ export class Printer {
     return found;
   }
 
-  async #print(response: QueryResponse): Promise<number> {
+  async #print(response: QueryResponse | CountResponse): Promise<number> {
     const { mode, table } = this.#options;
     switch (response.kind) {
       case "lines":
         await this.#writeLines(this.#format.header());
         if (response.pages !== undefined) return await this.#printPages(response.pages);
         return await this.#printLines(response.lines);
+      case "count":
+        await this.#output.line(`${response.count}`);
+        return response.count;
       case "explanation": {
         const { text, json } = response.explanation;
         await this.#output.line(mode === "jsonl" ? JSON.stringify(json) : text);
@@ -88,11 +97,12 @@ export class Printer {
   }
 
   /**
-   * The default mode buffers lines to find their common labels; other modes write immediately. The
+   * The modes that omit common labels buffer lines to find them; the others write immediately. The
    * buffer is flushed when the source is idle.
    */
   async #printLines(lines: AsyncIterable<readonly OutputEntry[]>): Promise<number> {
-    const size = this.#options.mode === "default" ? this.#options.batch : 1;
+    const { mode, batch } = this.#options;
+    const size = mode === "default" || mode === "pretty" ? batch : 1;
     let found = 0;
     let buffered: OutputEntry[] = [];
     const flushBuffer = async () => {
@@ -130,7 +140,7 @@ export class Printer {
     newEntries: readonly OutputEntry[],
     repeatedEntries: readonly OutputEntry[] = [],
   ): Promise<void> {
-    const entries = repeatedEntries.concat(newEntries);
+    const entries = repeatedEntries.concat(this.#format.join(newEntries));
     const common = this.#format.findCommonLabels(entries);
     this.#logCommonLabels(printLabels(common));
     this.#logLabelFilters(entries);
@@ -171,6 +181,10 @@ export class Printer {
   /** Whether the response had warnings, so that the output may be incomplete. */
   get hasWarnings(): boolean {
     return withoutNotes(this.#diagnostics?.warnings ?? []).length > 0;
+  }
+
+  get hasFolded(): boolean {
+    return this.#format.hasFolded;
   }
 
   printStats(): void {

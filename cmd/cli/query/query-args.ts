@@ -164,7 +164,9 @@ export function buildUserQuery(
   // An instant or metric query has no pages, and is sent with logcli's limit.
   const printsAll = isFollowed
     ? flags.wasPassed("from") || flags.wasPassed("since")
-    : isFileSearch || !(isStdoutTerminal() || isInstant || isMetric(expandAngleSelectors(text)));
+    : isFileSearch ||
+      flags.isEnabled("count") ||
+      !(isStdoutTerminal() || isInstant || isMetric(expandAngleSelectors(text)));
   const limit = flags.integer("limit") ?? (printsAll ? 0 : SCREEN_LINES);
   return {
     text:

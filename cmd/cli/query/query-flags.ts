@@ -4,11 +4,11 @@
  */
 import type { ArgsDef } from "citty";
 import type { Label } from "../../../core/model/labels.ts";
-import { GLOBAL_ARGS, parseClientOptions } from "../../client/client-flags.ts";
+import { CLIENT_ARGS, GLOBAL_ARGS, parseClientOptions } from "../../client/client-flags.ts";
 import { createFileLabel } from "../../query/files/file-label.ts";
 import type { GrepOptions } from "../../query/grep-to-logql.ts";
 import type { RemoteLocation } from "../../query/remote-source.ts";
-import { type Flags, UsageError } from "../../terminal/flags.ts";
+import { type Flags, rejectFlags, UsageError } from "../../terminal/flags.ts";
 import { Highlighter } from "../../terminal/highlight.ts";
 import {
   type LineOptions,
@@ -89,7 +89,7 @@ export const SEARCH_ARGS: ArgsDef = {
   count: {
     type: "boolean",
     alias: "c",
-    description: "Print the number of matching lines per file",
+    description: "Print the number of matching lines, for each file if there are several",
   },
   "files-with-matches": {
     type: "boolean",
@@ -108,7 +108,7 @@ export const STORE_ARGS: ArgsDef = {
   store: {
     type: "string",
     description:
-      "Read a bucket without a server: a path, file:///path, s3://bucket?region=…, s3://bucket?endpoint=URL, gs://bucket or azure://container",
+      "Read a bucket without a server: a path, file:///path, s3://bucket?region=…, s3://bucket?endpoint=URL, gs://bucket or azure://container (LOKITS_STORE)",
     valueHint: "BUCKET",
   },
   "config.file": {
@@ -148,7 +148,7 @@ export const LINE_FORMAT_ARGS: ArgsDef = {
     ...OUTPUT_ARG,
     options: ["default", "raw", "jsonl", "lines", "github", "pretty", "csv"],
     description:
-      "Output format; lines is like grep, github prints GitHub Actions annotations, pretty reformats JSON and logfmt",
+      "Output format; default is logcli's, lines is like grep, github prints GitHub Actions annotations, pretty reformats JSON and logfmt. Unless it is given, a terminal gets a compact form of pretty",
   },
   "output-timestamp-format": {
     type: "enum",
@@ -194,6 +194,15 @@ function getOutputMode(flags: Flags): OutputMode {
   return (flags.text("output") ?? "default") as OutputMode;
 }
 
+/** These flags ask for a certain format, or apply only to logcli's. */
+const FORMAT_FLAGS = [
+  "output",
+  "colored-output",
+  "labels-length",
+  "include-common-labels",
+  "parallel-max-workers",
+];
+
 function getColourMode(flags: Flags): LineOptions["colour"] {
   if (!wantsColour()) return "none";
   return flags.isEnabled("colored-output") ? "by labels" : "plain";
@@ -205,8 +214,10 @@ export function buildLineOptions(flags: Flags): LineOptions {
   const include = flags.list("include-label");
   if (exclude.some((name) => include.includes(name)))
     throw new UsageError("--exclude-label and --include-label name the same label");
+  const isCompact = isStdoutTerminal() && !FORMAT_FLAGS.some(flags.wasPassed);
   return {
-    mode: getOutputMode(flags),
+    mode: isCompact ? "pretty" : getOutputMode(flags),
+    columns: isCompact ? process.stdout.columns || 80 : undefined,
     noLabels: flags.isEnabled("no-labels"),
     repeatsCommonLabels: flags.isEnabled("include-common-labels"),
     exclude,
@@ -214,7 +225,9 @@ export function buildLineOptions(flags: Flags): LineOptions {
     labelsLength: flags.integer("labels-length") ?? 0,
     colour: getColourMode(flags),
     zone: resolveTimezone(flags),
-    timestampFormat: flags.text("output-timestamp-format") as TimestampFormat,
+    timestampFormat: flags.wasPassed("output-timestamp-format")
+      ? (flags.text("output-timestamp-format") as TimestampFormat)
+      : undefined,
   };
 }
 
@@ -241,7 +254,10 @@ export function buildPrinterOptions(
   const command = isPaged ? findPager() : undefined;
   return {
     ...options,
-    highlighter: options.colour === "none" ? undefined : new Highlighter(patterns),
+    highlighter:
+      options.colour === "none" && options.columns === undefined
+        ? undefined
+        : new Highlighter(patterns),
     pager: command === undefined ? undefined : new Pager(command, getWriter(options.mode)),
     batch,
     quiet: flags.isEnabled("quiet"),
@@ -257,17 +273,38 @@ export function labelFilterNotes({ exclude, include }: LineOptions): string[] {
   ];
 }
 
-/** Returns the bucket of --store or --config.file, or else the server. */
+/** Returns the bucket that a flag or LOKITS_STORE names, or else the server. */
 export function parseRemoteLocation(flags: Flags): RemoteLocation {
-  if (!hasBucketFlag(flags)) return { kind: "server", ...parseClientOptions(flags) };
+  if (!readsBucket(flags)) {
+    rejectFlags(flags, ["remote-schema", "schema-store"], "without a bucket");
+    return { kind: "server", ...parseClientOptions(flags) };
+  }
+  rejectFlags(flags, SERVER_FLAGS, "on a bucket");
   return {
     kind: "bucket",
-    store: flags.text("store"),
+    store: getStore(flags),
     config: flags.text("config.file"),
     tenant: flags.text("org-id"),
     hasRemoteSchema: flags.isEnabled("remote-schema"),
     schemaStore: flags.text("schema-store"),
   };
+}
+
+/** The flags that only a server can honour. A bucket has tenants too. */
+export const SERVER_FLAGS = Object.keys(CLIENT_ARGS).filter((name) => name !== "org-id");
+
+/**
+ * LOKITS_STORE applies only if nothing else names a source. It also configures `serve`, whose clients
+ * may share its environment and name it with LOKI_ADDR.
+ */
+export function getStore(flags: Flags): string | undefined {
+  const needsOtherSource =
+    flags.text("addr") !== undefined || ["config.file", "follow", "tail"].some(flags.wasPassed);
+  return flags.text("store") ?? ((!needsOtherSource && process.env["LOKITS_STORE"]) || undefined);
+}
+
+export function readsBucket(flags: Flags): boolean {
+  return hasBucketFlag(flags) || getStore(flags) !== undefined;
 }
 
 export function hasBucketFlag(flags: Flags): boolean {

@@ -26,9 +26,10 @@ import type { UserQuery } from "../../query/user-query.ts";
 import { isMetric, tryParseQuery } from "../../query/user-query.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
+import { reportOmissions } from "../../terminal/omissions.ts";
 import { closedPipe, print } from "../../terminal/output.ts";
 import { logToStderr, warn } from "../../terminal/stderr-log.ts";
-import { noteDefaultRange, parseTimeRangeFlags } from "../../terminal/time-flags.ts";
+import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
 import { toAllStreamsQuery } from "./all-streams.ts";
 import {
   EXIT_GATE_ERROR,
@@ -38,6 +39,7 @@ import {
   reportIncomplete,
   withExitCode,
 } from "./exit-code.ts";
+import { runNewestLast } from "./newest-last.ts";
 import { downloadParts, planParts } from "./parallel-download.ts";
 import { createOutput, Printer } from "./print.ts";
 import { buildUserQuery, parseQueryFlags, QUERY_ARGS } from "./query-args.ts";
@@ -47,6 +49,7 @@ import {
   hasBucketFlag,
   parseGrepFlags,
   parseRemoteLocation,
+  readsBucket,
 } from "./query-flags.ts";
 import { OFTEN_ESCAPED, reportHiddenLines, SOMETIMES_ESCAPED } from "./report-hidden-lines.ts";
 import { withQuotingHint, withSyntaxHint } from "./syntax-hints.ts";
@@ -123,7 +126,7 @@ async function usesSearchSyntax(flags: Flags, { text, files }: CommandInput): Pr
   if (flags.isEnabled("search") && textFlag !== undefined)
     throw new UsageError(`use either --search or --${textFlag}, not both`);
   if (flags.isEnabled("search")) return true;
-  if (textFlag !== undefined || flags.isEnabled("format") || text.trim() === "") return false;
+  if (textFlag !== undefined || text.trim() === "") return false;
   const logql = expandAngleSelectors(text);
   const search = parseGrepFlags(flags);
   if (isPlainSearch(logql, search) && hasNoSelector(logql, search))
@@ -148,8 +151,6 @@ async function runSearch(flags: Flags, input: CommandInput): Promise<number> {
     await print([text]);
     return 0;
   }
-  if (!flags.isEnabled("search") && !flags.isEnabled("quiet"))
-    logToStderr(`Search as LogQL: ${text}`);
   // The translated query has a selector, so standard input must be named to keep it from going to a
   // server.
   const files =
@@ -181,11 +182,11 @@ async function runQuery(
       ? EXIT_GATE_ERROR
       : code;
   }
-  const remoteSource = hasBucketFlag(flags) ? "bucket" : "server";
+  const remoteSource = readsBucket(flags) ? "bucket" : "server";
   const source = isFileSearch ? "files" : remoteSource;
   // The placeholder selector only makes the query parsable for `isMetric`.
   const fullQuery = isFileSearch ? searchToLogql(logql, '{a="b"}', parseGrepFlags(flags)) : logql;
-  checkUnusedFlags(flags, { source, isMetric: isMetric(fullQuery) });
+  checkUnusedFlags(flags, { source, isMetric: isMetric(fullQuery), isInstant: instant });
   // If the reader closes stdout during a write, something has matched, so --fail-on-match must
   // still fail.
   closedPipe.exitCode = flags.isEnabled("fail-on-match") ? 1 : 0;
@@ -216,13 +217,21 @@ async function queryServerOrBucket(flags: Flags, typedQuery: UserQuery): Promise
   const userQuery = isGate(flags)
     ? await (await import("../../query/gate-check.ts")).withGaplessSteps(typedQuery, source)
     : typedQuery;
-  const response = await source.runQuery(userQuery);
+  const showsNewestLast =
+    options.columns !== undefined && !["forward", "backward"].some(flags.wasPassed);
+  const response = flags.isEnabled("count")
+    ? await (await import("./remote-count.ts")).countRemoteLines(userQuery, source)
+    : await (showsNewestLast
+        ? runNewestLast(source.runQuery, userQuery)
+        : source.runQuery(userQuery));
   const found = await printer.print(response);
-  if (response.kind === "lines" && found >= userQuery.limit && !flags.wasPassed("limit")) {
-    const which = userQuery.direction === "forward" ? "oldest" : "newest";
-    console.error(`These are the ${which} ${found} lines. For more, add --limit N, or 0 for all.`);
-  }
-  if (source.kind === "server" && userQuery.instantTime === undefined) noteDefaultRange(flags);
+  const isCut = response.kind === "lines" && found >= userQuery.limit && !flags.wasPassed("limit");
+  const which = userQuery.direction === "forward" ? "oldest" : "newest";
+  reportOmissions(flags, {
+    cut: isCut ? `the ${which} ${found} lines` : undefined,
+    hasDefaultRange: source.kind === "server" && userQuery.instantTime === undefined,
+    hasFolded: printer.hasFolded,
+  });
   reportIncomplete(flags, response.diagnostics.warnings);
   // The URLs of follow-up requests are not logged.
   const querySource =

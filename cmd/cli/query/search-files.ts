@@ -28,6 +28,8 @@ import {
 import { getLooksLikeRegexWarning, getSearchHighlights } from "../../query/grep-to-logql.ts";
 import type { UserQuery } from "../../query/user-query.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
+import { reportOmissions } from "../../terminal/omissions.ts";
+import { isStdoutTerminal } from "../../terminal/output.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { logToStderr, warn } from "../../terminal/stderr-log.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
@@ -83,7 +85,8 @@ export async function searchFiles(
   };
   const highlights = getSearchHighlights(typedQuery.text, userQuery.text, search);
   const options = buildPrinterOptions(flags, { batch: userQuery.batch, patterns: highlights });
-  const printsLikeGrep = flags.isEnabled("search") || isPlainText;
+  const printsLikeGrep =
+    isPlainText || (flags.isEnabled("search") && options.columns === undefined);
   const mode = printsLikeGrep && !flags.wasPassed("output") ? "lines" : options.mode;
   const isNumbered = flags.isEnabled("line-number") || mode === "github";
   const queryOptions = {
@@ -201,7 +204,7 @@ export async function searchFiles(
   const hasMultipleFiles = files.inputs.length > 1;
   // When output is piped, keep all labels on every line. Otherwise `filename` would be omitted as a
   // common label if only one file has matches.
-  const isPiped = process.stdout.isTTY !== true && !Number.isFinite(userQuery.limit);
+  const isPiped = !isStdoutTerminal() && !Number.isFinite(userQuery.limit);
   const repeatsCommonLabels = options.repeatsCommonLabels || (hasMultipleFiles && isPiped);
   const printer = new Printer(createOutput({ ...options, mode }), {
     ...options,
@@ -210,6 +213,7 @@ export async function searchFiles(
     repeatsCommonLabels,
   });
   const found = await printer.print(response);
+  reportOmissions(flags, { hasFolded: printer.hasFolded });
   const wantsReason =
     !quiet && !flags.isEnabled("fail-on-match") && userQuery.explain === undefined;
   if (found === 0 && wantsReason) {

@@ -1,133 +1,90 @@
-/** Rejects or warns about flags of `query` that do not apply, so that none is silently ignored. */
-import { type Flags, UsageError } from "../../terminal/flags.ts";
-import { warn } from "../../terminal/stderr-log.ts";
+/** Rejects the flags of `query` that do not apply, so that none is ignored. */
+import { type Flags, rejectFlags, UsageError } from "../../terminal/flags.ts";
+import { GREP_FLAGS, SERVER_FLAGS, STORE_ARGS } from "./query-flags.ts";
 
-interface Rule {
-  readonly applies: boolean;
-  /** Describes the situation in the message, as in "--step has no effect on a log query". */
-  readonly situation: string;
-  /**
-   * Flags that cause a usage error, because ignoring them would make the result or exit code wrong.
-   */
-  readonly rejected?: readonly string[];
-  /** Flags that only cause a warning. */
-  readonly warned?: readonly string[];
-}
+/** `situation` ends the message, as in "--step does not work on a log query". */
+type Rule = readonly [applies: boolean, situation: string, names: readonly string[]];
 
 const FAIL_ON_FLAGS = ["fail-on-match", "fail-on-empty"];
 const COUNT_FLAGS = ["count", "files-with-matches"];
 const CONTEXT_FLAGS = ["context", "after-context", "before-context"];
+const PART_FLAGS = [
+  "parallel-duration",
+  "part-path-prefix",
+  "merge-parts",
+  "keep-parts",
+  "overwrite-completed-parts",
+];
+const FILE_FLAGS = [
+  "files-with-matches",
+  "line-number",
+  "time-format",
+  "timestamp-field",
+  "multiline",
+  "plain",
+  "label",
+];
 
-/**
- * Throws UsageError if ignoring an inapplicable flag would give a wrong result, and warns about
- * other inapplicable flags.
- */
-export function checkUnusedFlags(
-  flags: Flags,
-  { source, isMetric }: { source: "files" | "bucket" | "server"; isMetric: boolean },
-): void {
+export interface QueryKind {
+  readonly source: "files" | "bucket" | "server";
+  readonly isMetric: boolean;
+  /** True for `instant-query`. */
+  readonly isInstant: boolean;
+}
+
+/** Throws UsageError for the first flag that the query cannot honour. */
+export function checkUnusedFlags(flags: Flags, { source, isMetric, isInstant }: QueryKind): void {
+  const isFiles = source === "files";
   const isFollowed = flags.isEnabled("follow") || flags.isEnabled("tail");
   const isParallel = Number(flags.text("parallel-max-workers")) > 1;
+  const isCsv = flags.text("output") === "csv";
   // Each part of a parallel download would repeat the header.
-  if (isParallel && !isMetric && flags.text("output") === "csv")
+  if (isParallel && isCsv)
     throw new UsageError("--output csv does not work with --parallel-max-workers");
   const rules: readonly Rule[] = [
-    {
-      applies: source !== "files",
-      situation: `on a ${source}, only on files`,
-      rejected: [
-        "ignore-case",
-        "word-regexp",
-        "invert-match",
-        "fixed-strings",
-        "extended-regexp",
-        ...COUNT_FLAGS,
-      ],
-      warned: ["line-number", "time-format", "timestamp-field", "multiline", "plain", "label"],
-    },
-    {
-      applies: source === "files",
-      situation: "on files and standard input",
-      warned: ["addr", "org-id", "store", "config.file", "delay-for"],
-    },
-    {
-      applies: source === "bucket",
-      situation: "on a bucket",
-      rejected: ["follow", "tail"],
-      warned: ["addr"],
-    },
-    {
-      applies: source !== "bucket",
-      situation: "without a bucket",
-      warned: ["remote-schema", "schema-store"],
-    },
-    {
-      applies: isFollowed,
-      situation: "with --follow",
-      rejected: [...FAIL_ON_FLAGS, ...COUNT_FLAGS, "explain", "analyze"],
-      warned: [
-        "stats",
-        "strict",
-        "now",
-        ...(source === "server" ? ["to", "backward", "interval", ...CONTEXT_FLAGS] : []),
-      ],
-    },
-    {
-      applies: !isFollowed && source !== "files",
-      situation: "without --follow",
-      warned: ["delay-for"],
-    },
-    {
-      applies: ["explain", "analyze", "format"].some(flags.isEnabled),
-      situation: "when only the query is shown",
-      rejected: FAIL_ON_FLAGS,
-    },
-    {
-      applies: isParallel && !isMetric,
-      situation: "with --parallel-max-workers",
-      rejected: FAIL_ON_FLAGS,
-    },
-    {
-      applies: flags.text("output") === "csv",
-      situation: "with --output csv",
-      warned: ["table", "line-number", "output-timestamp-format"],
-    },
-    {
-      applies: !isParallel,
-      situation: "without --parallel-max-workers",
-      warned: ["parallel-duration", "merge-parts", "keep-parts", "overwrite-completed-parts"],
-    },
-    {
-      applies: isMetric,
-      situation: "on a metric query",
-      warned: [...CONTEXT_FLAGS, "line-number", "interval", "parallel-max-workers"],
-    },
-    {
-      applies: !isMetric && source !== "server",
-      situation: "on a log query",
-      warned: ["step", "now", "table"],
-    },
-    {
-      applies: COUNT_FLAGS.some(flags.isEnabled),
-      situation: "with -c and -l",
-      warned: ["output", "stats", "line-number", ...CONTEXT_FLAGS],
-    },
-    {
-      applies: flags.isEnabled("fail-on-empty"),
-      situation: "with --fail-on-empty",
-      rejected: ["allow-empty"],
-    },
-    { applies: flags.wasPassed("from"), situation: "with --from", warned: ["since"] },
-    {
-      applies: !flags.isEnabled("fail-on-match"),
-      situation: "without --fail-on-match",
-      warned: ["allow-empty"],
-    },
+    [!isFiles, `on a ${source}, only on files`, FILE_FLAGS],
+    [!isFiles, "with a selector, only with text", GREP_FLAGS.filter(flags.isEnabled)],
+    [
+      isFiles,
+      "on files and standard input",
+      [...SERVER_FLAGS, ...Object.keys(STORE_ARGS), "org-id", "delay-for"],
+    ],
+    [source === "bucket", "on a bucket", ["follow", "tail"]],
+    [
+      isFollowed,
+      "with --follow",
+      [...FAIL_ON_FLAGS, ...COUNT_FLAGS, "explain", "analyze", "stats", "strict", "now"],
+    ],
+    [
+      isFollowed && source === "server",
+      "with --follow",
+      ["to", "backward", "interval", ...CONTEXT_FLAGS],
+    ],
+    [!isFollowed, "without --follow", ["delay-for"]],
+    [
+      ["explain", "analyze", "format"].some(flags.isEnabled),
+      "when only the query is shown",
+      [...FAIL_ON_FLAGS, ...(isFiles ? [] : ["count"])],
+    ],
+    [isParallel, "with --parallel-max-workers", [...FAIL_ON_FLAGS, "count", "stats"]],
+    [!isParallel, "without --parallel-max-workers", PART_FLAGS],
+    [isCsv, "with --output csv", ["table", "line-number", "output-timestamp-format"]],
+    [
+      isMetric,
+      "on a metric query",
+      [...CONTEXT_FLAGS, ...COUNT_FLAGS, "line-number", "interval", "parallel-max-workers"],
+    ],
+    // A server may know metric queries that this program cannot parse.
+    [!isMetric && source !== "server", "on a log query", ["step", "now", "table"]],
+    [isInstant || flags.wasPassed("now"), "on an instant query", ["from", "to", "since", "step"]],
+    [
+      COUNT_FLAGS.some(flags.isEnabled),
+      "with -c and -l",
+      ["output", "stats", "line-number", "now", ...CONTEXT_FLAGS],
+    ],
+    [flags.isEnabled("fail-on-empty"), "with --fail-on-empty", ["allow-empty"]],
+    [!flags.isEnabled("fail-on-match"), "without --fail-on-match", ["allow-empty"]],
   ];
-  for (const { applies, situation, rejected = [], warned = [] } of rules) {
-    if (!applies) continue;
-    const name = rejected.find(flags.isEnabled);
-    if (name !== undefined) throw new UsageError(`--${name} does not work ${situation}`);
-    for (const flag of warned.filter(flags.wasPassed)) warn(`--${flag} has no effect ${situation}`);
-  }
+  for (const [applies, situation, names] of rules)
+    if (applies) rejectFlags(flags, names, situation);
 }

@@ -1,39 +1,29 @@
 /** Tests that a command without optional flags does the whole job, or says that it did not. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, before, test } from "node:test";
+import { before, test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { lokits, pushLines, type RunningServer, startServer } from "../../testing/process.ts";
+import { lokits, pushLines } from "../../testing/process.ts";
 import { onTerminal } from "../../testing/terminal.ts";
+import { useSources } from "../../testing/three-sources.ts";
 
-const cwd = mkdtempSync(join(tmpdir(), "lokits-test-"));
 const startMs = Date.now() - 600_000;
 const LINES = Array.from({ length: 200 }, (_, index) => {
   const ms = startMs + index * 1000;
   return [BigInt(ms) * 1_000_000n, `${new Date(ms).toISOString()} order=${index}`] as const;
 });
-const STORE = ["--store", join(cwd, "bucket")];
-let server: RunningServer;
+const sources = useSources(LINES);
+const { folder: cwd, store: STORE } = sources;
 let addr: string[];
 
 const run = (...args: string[]) => lokits(args, { cwd });
 const countLines = (text: string) => text.split("\n").length - 1;
 
 before(async () => {
-  server = await startServer(["--data-dir", "data", "--retention", "0"], { cwd });
-  addr = ["--addr", server.url];
-  await pushLines(server.url, { app: "shop" }, LINES);
+  addr = ["--addr", sources.url];
   for (let pod = 0; pod < 40; pod++)
-    await pushLines(server.url, { pod: `${pod}` }, [[LINES[0]![0], "up"]]);
-  writeFileSync(join(cwd, "shop.log"), LINES.map(([, line]) => `${line}\n`).join(""));
-  await run("ingest", "shop.log", "--label", "app=shop", ...STORE);
-});
-
-after(async () => {
-  await server.stop();
-  rmSync(cwd, { recursive: true });
+    await pushLines(sources.url, { pod: `${pod}` }, [[LINES[0]![0], "up"]]);
 });
 
 test("a piped query prints all lines of every source", async () => {
@@ -47,7 +37,7 @@ test("a piped query prints all lines of every source", async () => {
 test("a terminal stops after one screen, and says so", async () => {
   const shown = await onTerminal(["query", '{app="shop"}', "-q", ...addr]);
   assert.equal(shown.match(/order=/g)!.length, 30);
-  assert.match(shown, /the newest 30 lines.*--limit/);
+  assert.match(shown, /the newest 30 lines.*--limit 0/);
 });
 
 test("volume and detected-fields list everything, and name the range and the sample", async () => {
@@ -98,6 +88,12 @@ test("a cut file gives what it has, with exit code 1", async () => {
     assert.match(stderr, /truncated or damaged/);
   }
   assert.equal((await run("query", "a", "cut.gz", "--no-strict")).code, 0);
+});
+
+test("a search of a folder names the hidden files that it leaves out", async () => {
+  mkdirSync(join(cwd, "logs"));
+  for (const name of ["logs/a.log", "logs/.old.log"]) writeFileSync(join(cwd, name), "boom\n");
+  assert.match((await run("query", "boom", "logs")).stderr, /hidden files .*\.old\.log/);
 });
 
 test("a query that a file's encoding or quoting may defeat exits with 1", async () => {

@@ -58,7 +58,8 @@ const TIMEOUT_MS = 10_000;
 
 async function ring(rawArgs: readonly string[]): Promise<number> {
   const flags = parseFlags(rawArgs, { args });
-  const seed = flags.text("join") ?? flags.positionals[0];
+  const [seed, extra] = [flags.text("join") ?? [], flags.positionals].flat();
+  if (extra !== undefined) throw new UsageError(`unexpected ${extra}`);
   if (seed === undefined) throw new UsageError("--join HOST is required: a member of the cluster");
   const keyring = await readKeyring(flags.text("secret-file"));
   // "send" mode encrypts the request but tolerates a plaintext response, which a member with

@@ -32,7 +32,8 @@ import {
 import { openRemoteSource } from "../../query/remote-source.ts";
 import { buildUnlimitedQuery } from "../../query/user-query.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
-import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
+import { type Flags, parseFlags, rejectFlags, UsageError } from "../../terminal/flags.ts";
+import { reportOmissions } from "../../terminal/omissions.ts";
 import { print, wantsColour } from "../../terminal/output.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { warn } from "../../terminal/stderr-log.ts";
@@ -49,6 +50,7 @@ import {
   hasBucketFlag,
   PLAIN_ARG,
   parseRemoteLocation,
+  readsBucket,
   STORE_ARGS,
   STRICT_ARG,
   TIME_FIELD_ARG,
@@ -153,7 +155,7 @@ async function run(flags: Flags): Promise<number> {
   const now = runtime.clock.now();
   const requested = parseTimeRangeFlags(flags, now);
   const window =
-    query === undefined || hasBucketFlag(flags) ? requested : defaultToLastHour(requested, now);
+    query === undefined || readsBucket(flags) ? requested : defaultToLastHour(requested, now);
   const baselineWindow = parseBaselineWindow(flags, window, now);
   const progress = new Progress("summary", { quiet: flags.isEnabled("quiet") });
   const notes: string[] = [];
@@ -199,6 +201,7 @@ async function run(flags: Flags): Promise<number> {
   const summary = await summarize(read(window), baseline, baselineWindow?.scale).finally(() =>
     progress.done(),
   );
+  reportOmissions(flags, { hasDefaultRange: remote?.kind === "server" });
   const outliers =
     remote &&
     (await fetchOutliers(remote, { query: query!, window, baseline: baselineWindow }, addNote));
@@ -250,8 +253,7 @@ function parseQueryArgument(flags: Flags): string | undefined {
         "specify either a query or files; to filter files, pipe lokits query -o raw into summary",
       );
     if (!flags.wasPassed("baseline"))
-      for (const name of ["time-format", "timestamp-field", "plain"].filter(flags.wasPassed))
-        warn(`--${name} has no effect on a query`);
+      rejectFlags(flags, ["time-format", "timestamp-field", "plain"], "on a query");
     return expandAngleSelectors(first);
   }
   if (flags.wasPassed("addr") || hasBucketFlag(flags))

@@ -3,10 +3,10 @@
  * failed.
  */
 
+import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { authHint, type Client } from "../../client/client.ts";
 import { describeConnectionError, excerpt } from "../../client/response.ts";
 import { fetchWithTransport, openWebSocket } from "../../platform/network.ts";
-import { runtime } from "../../platform/runtime.ts";
 
 export const CLOSE_NORMAL = 1000;
 /** Sent on a graceful shutdown, so a reconnect may soon succeed. */
@@ -121,7 +121,7 @@ export async function diagnoseConnection(client: Client, target: string): Promis
 
 /** Sleeps, and returns early on abort. */
 export async function sleep(ms: number, signal: AbortSignal): Promise<void> {
-  await runtime.clock.sleep(ms, signal).catch((error) => {
+  await systemClock.sleep(ms, signal).catch((error) => {
     if (!signal.aborted) throw error;
   });
 }

@@ -2,14 +2,18 @@
  * Prints tailed lines and remembers recent ones, so that a reconnect can fill the gap without
  * duplicates.
  */
+
+import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { createLabels, printLabels } from "../../../core/lib/labels/labels.ts";
 import { EmittedLines } from "../../../core/model/emitted-lines.ts";
 import { NS_PER_SECOND } from "../../../core/model/time.ts";
 import { parseResponseLabels } from "../../client/query-result.ts";
 import { excerpt } from "../../client/response.ts";
-import { runtime } from "../../platform/runtime.ts";
+import { getQueryHighlights } from "../../query/grep-to-logql.ts";
 import type { Flags } from "../../terminal/flags.ts";
+import { Highlighter } from "../../terminal/highlight.ts";
 import { LineFormat } from "../../terminal/line-format.ts";
+import { reportOmissions } from "../../terminal/omissions.ts";
 import { getWriter, Output, type OutputEntry } from "../../terminal/output.ts";
 import { logToStderr } from "../../terminal/stderr-log.ts";
 import { defaultToLastHour, parseTimeRangeFlags } from "../../terminal/time-flags.ts";
@@ -59,13 +63,19 @@ export class TailPrinter {
   #duplicates = new EmittedLines();
   /** The time from which lines may be missing. */
   #gapStart: bigint | undefined;
+  readonly #flags: Flags;
+  readonly #isCompact: boolean;
 
-  constructor(flags: Flags) {
+  constructor(flags: Flags, query: string) {
     const options = buildLineOptions(flags);
+    const highlighter =
+      options.mode === "pretty" ? new Highlighter(getQueryHighlights(query)) : undefined;
+    this.#flags = flags;
+    this.#isCompact = options.columns !== undefined;
     this.#output = new Output(getWriter(options.mode));
-    this.#format = new LineFormat({ ...options, repeatsCommonLabels: true });
+    this.#format = new LineFormat({ ...options, highlighter, repeatsCommonLabels: true });
     this.#pendingHeader = this.#format.header();
-    const now = runtime.clock.now();
+    const now = systemClock.now();
     this.#resumeTime = defaultToLastHour(
       { start: parseTimeRangeFlags(flags, now).start, end: undefined },
       now,
@@ -87,10 +97,7 @@ export class TailPrinter {
     // If an earlier catch-up failed, its gap is still open and keeps its start.
     this.#gapStart ??= this.#findGapStart();
     this.#duplicates = this.#collectPrinted();
-    for await (const entries of await linesFrom(this.#gapStart)) {
-      for (const entry of entries) await this.#printEntry(entry);
-      await this.#output.flush();
-    }
+    for await (const entries of await linesFrom(this.#gapStart)) await this.#printEntries(entries);
     this.#gapStart = undefined;
   }
 
@@ -105,25 +112,38 @@ export class TailPrinter {
   async printFrame(text: string): Promise<void> {
     const frame = parseFrame(text);
     for (const note of this.#pendingNotes.splice(0)) logToStderr(note);
-    for (const { stream, values } of frame.streams ?? []) {
+    const entries = (frame.streams ?? []).flatMap(({ stream, values }) => {
       const labels = parseResponseLabels(stream);
-      for (const [time, line] of values)
-        await this.#printEntry({ time: BigInt(time), labels, line });
-    }
-    await this.#output.flush();
+      return values.map(([time, line]) => ({ time: BigInt(time), labels, line }));
+    });
+    // A frame lists one stream after another.
+    if (this.#isCompact) entries.sort((a, b) => Number(a.time - b.time));
+    await this.#printEntries(entries);
     reportDropped(frame);
   }
 
-  async #printEntry(entry: OutputEntry): Promise<void> {
+  async #printEntries(entries: readonly OutputEntry[]): Promise<void> {
+    const newEntries = this.#format.join(entries.filter((entry) => this.#rememberIfNew(entry)));
+    if (newEntries.length === 0) return;
+    const hadFolded = this.#format.hasFolded;
+    // Only the compact form aligns the lines of a batch.
+    const texts = this.#isCompact
+      ? this.#format.formatEntries(newEntries, [])
+      : newEntries.flatMap((entry) => this.#format.formatEntries([entry], []));
+    for (const text of this.#pendingHeader.splice(0).concat(texts)) await this.#output.line(text);
+    await this.#output.flush();
+    if (!hadFolded) reportOmissions(this.#flags, { hasFolded: this.#format.hasFolded });
+  }
+
+  #rememberIfNew(entry: OutputEntry): boolean {
     const key = `${entry.time} ${printLabels(entry.labels)} ${entry.line}`;
-    if (this.#duplicates.consume(key)) return;
+    if (this.#duplicates.consume(key)) return false;
     if (entry.time > this.#resumeTime) this.#resumeTime = entry.time;
     this.#recent.push({ time: entry.time, key });
     // Trimming only at twice the limit avoids a copy for every line.
     if (this.#recent.length >= 2 * MAX_RECENT_LINES)
       this.#recent = this.#recent.slice(-MAX_RECENT_LINES);
-    for (const text of this.#pendingHeader.splice(0)) await this.#output.line(text);
-    for (const text of this.#format.formatEntries([entry], [])) await this.#output.line(text);
+    return true;
   }
 
   #collectPrinted(): EmittedLines {

@@ -5,6 +5,7 @@
 
 import { existsSync, statSync } from "node:fs";
 import { type ArgsDef, defineCommand } from "citty";
+import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { NS_PER_SECOND } from "../../../core/model/time.ts";
 import { Client, withParams } from "../../client/client.ts";
 import {
@@ -13,7 +14,6 @@ import {
   parseClientOptions,
   REPEATABLE_CLIENT_FLAGS,
 } from "../../client/client-flags.ts";
-import { runtime } from "../../platform/runtime.ts";
 import { onStop } from "../../platform/stop-signals.ts";
 import { parseSearchInput, translateForRemote } from "../../query/search-syntax.ts";
 import { fetchLines } from "../../query/server/server.ts";
@@ -23,11 +23,7 @@ import { type Flags, parseFlags, rejectExtraArgs, UsageError } from "../../termi
 import { logToStderr, warn } from "../../terminal/stderr-log.ts";
 import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
 import { SCREEN_LINES } from "../query/query-args.ts";
-import {
-  LINE_FORMAT_ARGS,
-  parseRemoteLocation,
-  REPEATABLE_LINE_FLAGS,
-} from "../query/query-flags.ts";
+import { LINE_FORMAT_ARGS, REPEATABLE_LINE_FLAGS } from "../query/query-flags.ts";
 import { withSyntaxHint } from "../query/syntax-hints.ts";
 import {
   CLOSE_ABNORMAL,
@@ -96,10 +92,9 @@ async function tail(rawArgs: readonly string[]): Promise<number> {
   if (file !== undefined)
     warn(`tail searches a server; to follow the file, run: lokits query --follow '' ${file}`);
   rejectExtraArgs(flags, args);
-  const window = parseTimeRangeFlags(flags, runtime.clock.now());
-  const logql = await translateForRemote(parseSearchInput(query), parseRemoteLocation(flags), {
-    window,
-  });
+  const window = parseTimeRangeFlags(flags, systemClock.now());
+  const server = { kind: "server", ...parseClientOptions(flags) } as const;
+  const logql = await translateForRemote(parseSearchInput(query), server, { window });
   return await follow(flags, logql).catch((error) => {
     throw withSyntaxHint(error, logql);
   });
@@ -109,7 +104,7 @@ async function tail(rawArgs: readonly string[]): Promise<number> {
 export async function follow(flags: Flags, query: string): Promise<number> {
   if (flags.isEnabled("stdin"))
     throw new UsageError("--stdin is not supported here, only by query");
-  const printer = new TailPrinter(flags);
+  const printer = new TailPrinter(flags, query);
   const params = {
     query: expandAngleSelectors(query),
     limit: String(flags.integer("limit") || SCREEN_LINES),
@@ -127,7 +122,9 @@ export async function follow(flags: Flags, query: string): Promise<number> {
   // failures.
   for (let failures = 0; ; ) {
     const target = withParams(PATH, new URLSearchParams({ ...params, start: printer.startParam }));
-    if (failures === 0 && !flags.isEnabled("quiet")) logToStderr(webSocketBase(client) + target);
+    // As with other requests, a terminal is spared the URL.
+    if (failures === 0 && !flags.isEnabled("quiet") && !process.stderr.isTTY)
+      logToStderr(webSocketBase(client) + target);
     const closed = await receiveFrames(client, target, {
       signal: stop.signal,
       onOpen: async () => {
@@ -170,7 +167,7 @@ async function catchUp(client: Client, text: string, printer: TailPrinter): Prom
   try {
     await printer.catchUp(async (start) => {
       // The server's clock may be ahead of ours.
-      const end = runtime.clock.now() + 60n * NS_PER_SECOND;
+      const end = systemClock.now() + 60n * NS_PER_SECOND;
       return (await fetchLines(client, { ...userQuery, start, end }, { quiet: true })).lines;
     });
     return true;

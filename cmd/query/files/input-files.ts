@@ -107,6 +107,10 @@ export async function openFiles(
   const isStdin = patterns.length === 0;
   const { paths, errors, foundInFolders, hidden } = await expandPaths(isStdin ? ["-"] : patterns);
   for (const message of errors) onReadError(message);
+  if (hidden.length > 0)
+    options.onNote(
+      `hidden files and folders were skipped; name one to read it, such as ${hidden[0]}`,
+    );
   const logs: NamedLog[] = [];
   const failures: Failure[] = [];
   for (const path of paths) {
