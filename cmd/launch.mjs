@@ -1,9 +1,17 @@
 #!/usr/bin/env node
 // The `lokits` executable of the npm package. It runs on Node and starts the real program as a
 // child process on the Bun that npm installed. If this process or its parent npm is stopped or
-// killed, the child shuts down gracefully. A search replaces this process instead, where Node can.
+// killed, the child shuts down gracefully. A short command replaces this process instead, where Node can.
 import { createRequire } from "node:module";
-import { BUN_FLAGS, bun, isPinned, program, SEARCH_ENGINE, SERVER_ENGINE } from "./program.mjs";
+import {
+  BUN_FLAGS,
+  bun,
+  isPinned,
+  isShortCommand,
+  program,
+  SEARCH_ENGINE,
+  SERVER_ENGINE,
+} from "./program.mjs";
 
 const require = createRequire(import.meta.url);
 const { accessSync, constants, readFileSync } = require("node:fs");
@@ -11,12 +19,12 @@ const { accessSync, constants, readFileSync } = require("node:fs");
 const args = process.argv.slice(2);
 const executable = bun();
 const bunArgs = [...BUN_FLAGS, program(args), ...args];
-const isSearch = args[0] === "query" || args[0] === "summary";
+const isShort = isShortCommand(args);
 const mustWatchNpm = isForegroundNpmScript(process.env.npm_lifecycle_script ?? "");
 const env = { ...chooseEngineSettings(), ...process.env };
 delete env.LOKITS_LAUNCHER;
-// A search needs no graceful shutdown, and supervising a child would add a tenth to a short one.
-if (isSearch && !mustWatchNpm && canReplaceProcess())
+// A short command needs no graceful shutdown, and supervising a child would add a tenth to its time.
+if (isShort && !mustWatchNpm && canReplaceProcess())
   process.execve(executable, [executable, ...bunArgs], env);
 
 const child = require("node:child_process").spawn(executable, bunArgs, {
@@ -50,7 +58,7 @@ if (mustWatchNpm) {
 
 function chooseEngineSettings() {
   if (!isPinned(executable)) return {};
-  if (isSearch) return SEARCH_ENGINE;
+  if (isShort) return SEARCH_ENGINE;
   return args.includes("serve") ? SERVER_ENGINE : {};
 }
 

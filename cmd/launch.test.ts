@@ -42,8 +42,17 @@ test("query runs the smaller query bundle, unless it reads a bucket or a source 
   writeFileSync(join(tree.root, dirname(queryBundle), "sources.txt"), "core/deep/part.ts");
   assert.equal(tree.chosenEntryPoint("query", "x", "a.log"), queryBundle);
   assert.equal(tree.chosenEntryPoint("query", "{}", "--store-config=loki.yaml"), BUNDLE);
+  assert.equal(tree.chosenEntryPoint("labels", "app"), queryBundle);
   writeFileSync(join(tree.root, "core/deep/part.ts"), "");
   assert.equal(tree.chosenEntryPoint("query", "x", "a.log"), SOURCES);
+});
+
+test("help runs the help bundle", () => {
+  const helpBundle = "dist/bundle/help/lokits.js";
+  using tree = createTree([BUNDLE, helpBundle]);
+  for (const args of [["--help"], ["help", "query"], ["serve", "-h"], ["query", "--help"]])
+    assert.equal(tree.chosenEntryPoint(...args), helpBundle);
+  assert.equal(tree.chosenEntryPoint("--addr", "x", "labels", "--help"), BUNDLE);
 });
 
 test("changing a test file does not make the bundle stale", () => {

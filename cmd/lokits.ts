@@ -2,8 +2,8 @@
  * The entry point of the `lokits` program. On the main thread it runs the requested command. Worker
  * threads that have no bundle of their own start from this file too, and load their entry module.
  */
-import type { ArgsDef, CommandDef, ParsedArgs } from "citty";
-import { COMMANDS, describeCommands, SUBCOMMAND_NAMES } from "./cli/commands.ts";
+import type { ArgsDef, ParsedArgs } from "citty";
+import { COMMANDS, SUBCOMMAND_NAMES } from "./cli/commands.ts";
 import { ExitError } from "./platform/exit-error.ts";
 import { applyFastPathVariable } from "./platform/fast-path-variable.ts";
 import { programState } from "./platform/program-state.ts";
@@ -71,14 +71,14 @@ async function run(args: string[]): Promise<number> {
     console.error(await formatUnknownCommandError(name, rest));
     return 2;
   }
-  if (name === "serve") (await import("./platform/apply-engine-settings.ts")).applyEngineSettings();
-  const command = await load(rest);
   // The full name includes any subcommand, as in `compact verify`.
   const fullName = SUBCOMMAND_NAMES[name]?.includes(rest[0] ?? "") ? `${name} ${rest[0]}` : name;
   if (rest.includes("--help") || rest.includes("-h")) {
-    console.log(await formatCommandHelp(fullName, command));
+    console.log(await formatCommandHelp(name, fullName));
     return 0;
   }
+  if (name === "serve") (await import("./platform/apply-engine-settings.ts")).applyEngineSettings();
+  const command = await load(rest);
   try {
     // citty's runCommand would parse the arguments too, with different error messages.
     const result = await command.run?.({ rawArgs: rest, args: NO_ARGS, cmd: command });
@@ -110,12 +110,14 @@ async function formatUnknownCommandError(name: string, rest: readonly string[]):
 
 /** Moves the command to the front if flags precede it. */
 async function normalizeArgs(args: readonly string[]): Promise<readonly string[]> {
-  if (args[0]?.startsWith("-") !== true) return args;
+  if (args[0]?.startsWith("-") !== true || ["--help", "-h", "--version"].includes(args[0]))
+    return args;
   return (await import("./cli/command-first.ts")).moveCommandToFront(args);
 }
 
 async function formatOverview(): Promise<string> {
-  const commands = (await describeCommands()).filter(({ name }) => COMMANDS[name] !== undefined);
+  const { loadCommandCatalog } = await import("./cli/help/command-catalog.ts");
+  const commands = (await loadCommandCatalog()).filter(({ name }) => COMMANDS[name] !== undefined);
   const width = Math.max(...commands.map(({ name }) => name.length));
   const lines = commands.map(({ name, summary }) => `  ${name.padEnd(width)}  ${summary}`);
   return `lokits ${VERSION}: a log database and command line, compatible with Grafana Loki
@@ -128,11 +130,16 @@ lokits COMMAND --help shows options and examples.
 Server options (--addr, --org-id, …) may come before the command.`;
 }
 
-async function formatCommandHelp(fullName: string, command: CommandDef): Promise<string> {
-  const { describeCommand } = await import("./cli/help/command-descriptions.ts");
+async function formatCommandHelp(name: string, fullName: string): Promise<string> {
+  const { loadCommandCatalog } = await import("./cli/help/command-catalog.ts");
   const { formatUsage } = await import("./cli/help/usage.ts");
-  const { columns = Number(process.env["COLUMNS"]) || 80, isTTY = false } = process.stdout;
-  const bold = isTTY && process.env["NO_COLOR"] === undefined;
-  const description = await describeCommand(fullName, command, SUBCOMMAND_NAMES[fullName] ?? []);
-  return formatUsage(description, { width: columns, bold });
+  const { isStdoutTerminal } = await import("./terminal/output.ts");
+  const isTerminal = isStdoutTerminal();
+  const width = (isTerminal && process.stdout.columns) || Number(process.env["COLUMNS"]) || 80;
+  const bold = isTerminal && process.env["NO_COLOR"] === undefined;
+  // A subcommand follows its command, and may have no description of its own.
+  const description = (await loadCommandCatalog(name)).findLast((command) =>
+    [name, fullName].includes(command.name),
+  );
+  return formatUsage(description!, { width, bold });
 }

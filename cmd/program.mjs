@@ -20,11 +20,15 @@ const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 export const BUNDLES = join(root, "dist/bundle");
 const BUNDLE = join(BUNDLES, "lokits.js");
 /**
- * A bundle of about a quarter of the size that supports only `query` on files and servers. See
+ * A bundle of about a quarter of the size that supports only the queries of files and servers. See
  * scripts/build/bundles.ts.
  */
 const QUERY_BUNDLE = join(BUNDLES, "query/lokits.js");
+const QUERY_COMMAND =
+  /^(query|instant-query|tail|labels|series|stats|volume|volume_range|detected-fields|delete|fmt|alerts|outliers)$/;
 const NEEDS_FULL_BUNDLE = /^(--store|--config\.file|--help|-h$)/;
+/** A tiny bundle that prints help and the version. */
+const HELP_BUNDLE = join(BUNDLES, "help/lokits.js");
 
 /**
  * Stops Bun from loading `.env` and `bunfig.toml` from the user's working directory, which could
@@ -39,10 +43,12 @@ export const BUN_FLAGS = ["--no-env-file", `--config=${join(root, "bunfig.toml")
 export function program(args = []) {
   const sources = join(root, "cmd/lokits.ts");
   const isQuery =
-    args[0] === "query" &&
+    QUERY_COMMAND.test(args[0]) &&
+    !process.env.LOKITS_STORE &&
     !args.some((arg) => NEEDS_FULL_BUNDLE.test(arg)) &&
     existsSync(QUERY_BUNDLE);
-  if (!existsSync(sources)) return isQuery ? QUERY_BUNDLE : BUNDLE;
+  const bundle = asksForHelp(args) && existsSync(HELP_BUNDLE) ? HELP_BUNDLE : BUNDLE;
+  if (!existsSync(sources)) return isQuery ? QUERY_BUNDLE : bundle;
   try {
     if (isQuery) {
       const built = readChangeTime(QUERY_BUNDLE);
@@ -55,10 +61,25 @@ export function program(args = []) {
     }
     const time = readChangeTime(BUNDLE);
     const fresh = ["cmd", "core", "adapters"].every((name) => isOlder(join(root, name), time));
-    return fresh && readChangeTime(join(root, "package-lock.json")) < time ? BUNDLE : sources;
+    return fresh && readChangeTime(join(root, "package-lock.json")) < time ? bundle : sources;
   } catch {
     return sources;
   }
+}
+
+/** Whether the command ends by itself and has nothing to save when it is stopped. */
+export function isShortCommand(args) {
+  return (
+    asksForHelp(args) ||
+    args[0] === "summary" ||
+    (args[0] !== "tail" && QUERY_COMMAND.test(args[0]))
+  );
+}
+
+/** Flags before a command are left to the full bundle, which knows them. */
+function asksForHelp([first = "", ...rest]) {
+  if (["help", "--help", "-h", "--version"].includes(first)) return true;
+  return /^\w/.test(first) && (rest.includes("--help") || rest.includes("-h"));
 }
 
 /**

@@ -5,7 +5,8 @@ import { existsSync, renameSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { maxPoolThreads } from "../../cmd/platform/thread-support.ts";
-import { writeProgramBundle } from "./bundles.ts";
+import { program } from "../../cmd/testing/process.ts";
+import { writeHelpBundle, writeProgramBundle } from "./bundles.ts";
 import { StagingDir } from "./package/files.ts";
 
 const THREADS = ["thread", "background-thread"];
@@ -48,6 +49,18 @@ test("segments are built by a thread that runs its own bundle", () => {
   assert.ok(existsSync(pathOf("background-thread.ran")));
   const found = lokits("query", '{app="a"} |= "n=123456 "', "--store", "store", "-o", "raw");
   assert.equal(found, "level=info n=123456 shard=0\n");
+});
+
+test("the help bundle holds no command, and prints the same help as the sources", async () => {
+  await writeHelpBundle(pathOf("help"));
+  const bundle = pathOf("help/lokits.js");
+  assert.ok(statSync(bundle).size < statSync(pathOf("lokits.js")).size / 20);
+  const [runtime, ...sources] = program();
+  for (const args of [["help", "--long"], ["rules", "sync", "-h"], ["--version"]])
+    assert.equal(
+      execFileSync(process.execPath, [bundle, ...args], { encoding: "utf8" }),
+      execFileSync(runtime!, [...sources, ...args], { encoding: "utf8" }),
+    );
 });
 
 function lokits(...args: string[]): string {

@@ -4,6 +4,7 @@
  */
 import { join, relative, resolve } from "node:path";
 import type { BuildConfig, BuildOutput, BunPlugin, CompileBuildOptions } from "bun";
+import { describeCommands } from "../../cmd/cli/commands.ts";
 import { buildUi } from "../../cmd/ui/build.ts";
 
 const cmdDir = resolve(import.meta.dirname, "../../cmd");
@@ -12,11 +13,19 @@ const RE2JS_PATH = Bun.resolveSync("re2js", cmdDir);
 /** Build options for Bun. Precompiled bytecode halves the start-up time. */
 const BUN_BUILD_OPTIONS = { target: "bun", format: "cjs", bytecode: true } as const;
 
-/** A polyfill for `Promise.withResolvers`, which Node 20 lacks. */
+/** Node 20 lacks `Promise.withResolvers`, and before 20.16 `process.getBuiltinModule`. */
 const NODE_20_POLYFILL =
+  'import{createRequire as createBuiltinLoader}from"node:module";process.getBuiltinModule??=createBuiltinLoader(import.meta.url);' +
   "Promise.withResolvers??=function(){const all={};all.promise=new this((resolve,reject)=>Object.assign(all,{resolve,reject}));return all};";
 
-const NOT_IN_QUERY_BUNDLE = ["./bucket/bucket.ts", "./cli/help/help.ts", "./background-thread.ts"];
+const NOT_IN_QUERY_BUNDLE = [
+  "./bucket/bucket.ts",
+  "./cli/help/help.ts",
+  "./cli/help/command-catalog.ts",
+  "./background-thread.ts",
+];
+/** The modules of the commands that `cmd/program.mjs` sends to the query bundle. */
+const QUERY_BUNDLE_COMMAND = /^\.\/(query\/|tail\/|logcli\/|alerts\.|outliers\.)/;
 
 /**
  * Large libraries that few runs need. The npm package has them once, in the portable bundle, and the
@@ -48,12 +57,25 @@ const LOAD_SHARED_LIBRARIES: BunPlugin = {
   },
 };
 
+/** Replaces `command-catalog.ts` with the descriptions themselves. */
+const COMMAND_CATALOG: BunPlugin = {
+  name: "commands",
+  setup(builder) {
+    builder.onLoad({ filter: /help[\\/]command-catalog\.ts$/ }, async () => {
+      const json = JSON.stringify(JSON.stringify(await describeCommands()));
+      const contents = `export const loadCommandCatalog = async () => JSON.parse(${json});`;
+      return { contents, loader: "js" };
+    });
+  },
+};
+
 let cachedUiPlugin: Promise<BunPlugin> | undefined;
 
 /** Writes all bundles that the npm package ships in `dist/bundle`. */
 export async function writeBundles(folder: string): Promise<void> {
   await writeProgramBundle(folder);
   await writeQueryBundle(join(folder, "query"));
+  await writeHelpBundle(join(folder, "help"));
   await writePortable(join(folder, "portable"));
   await Bun.write(join(folder, "worker.mjs"), await bundleWorker());
 }
@@ -74,7 +96,7 @@ export async function writeProgramBundle(outdir: string): Promise<void> {
 }
 
 /**
- * Writes a small bundle that supports only `query` on files and servers. It starts faster, because
+ * Writes a small bundle that supports only the queries of files and servers. It starts faster, because
  * Bun reads a whole bundle before running it. `cmd/program.mjs` uses it when the command line
  * allows, and checks the files in sources.txt to see whether it is stale.
  */
@@ -86,7 +108,7 @@ export async function writeQueryBundle(outdir: string): Promise<void> {
         // Leave out the other commands, and the modules for buckets, help and background threads.
         const isCommand = importer === join(cmdDir, "cli/commands.ts");
         const isUnused = isCommand
-          ? path !== "./query/query.ts"
+          ? !QUERY_BUNDLE_COMMAND.test(path)
           : NOT_IN_QUERY_BUNDLE.includes(path);
         return kind === "dynamic-import" && isUnused ? { path, external: true } : undefined;
       });
@@ -118,6 +140,22 @@ export async function writeQueryBundle(outdir: string): Promise<void> {
     .map((path) => relative(join(cmdDir, ".."), path))
     .filter((path) => /^(cmd|core|adapters)\b/.test(path));
   await Bun.write(join(outdir, "sources.txt"), sources.join("\n"));
+}
+
+/** Writes a bundle that prints help and the version, and has no command. */
+export async function writeHelpBundle(outdir: string): Promise<void> {
+  const plugin: BunPlugin = {
+    name: "help",
+    setup(builder) {
+      builder.onResolve({ filter: /^\.\/.*\.ts$/ }, ({ path, kind }) =>
+        kind === "dynamic-import" && !/^\.\/(cli\/help|terminal)\//.test(path)
+          ? { path, external: true }
+          : undefined,
+      );
+    },
+  };
+  const plugins = [COMMAND_CATALOG, plugin];
+  await build({ ...BUN_BUILD_OPTIONS, bytecode: false, entrypoints: [PROGRAM], outdir, plugins });
 }
 
 /** Writes the CLI and the library as code-split ES modules that run on Bun, Node and Deno. */
@@ -160,7 +198,15 @@ export async function compile(options: CompileBuildOptions): Promise<void> {
   // Omit bytecode when cross-compiling, because it is only known to work on the platform that
   // generated it.
   const bytecode = options.executablePath === undefined;
-  await build({ ...BUN_BUILD_OPTIONS, bytecode, entrypoints: [PROGRAM], compile });
+  // With splitting, a command loads only its own modules.
+  const modules = { target: "bun", format: "esm", splitting: true } as const;
+  await build({
+    ...modules,
+    bytecode,
+    entrypoints: [PROGRAM],
+    compile,
+    plugins: [COMMAND_CATALOG],
+  });
 }
 
 async function build(config: BuildConfig): Promise<BuildOutput> {
