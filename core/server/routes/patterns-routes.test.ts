@@ -126,13 +126,14 @@ test("empty steps between the first and last line have a count of 0", async () =
 test("lines that were rejected make no patterns", async () => {
   const server = await new InMemoryServer({
     patterns: true,
-    limits: { perStreamRateLimit: 10, perStreamRateLimitBurst: 10 },
+    limits: { perStreamRateLimit: 1, perStreamRateLimitBurst: 23 },
   }).start();
-  // The first line fits the burst of 10 bytes, and the second does not.
+  await server.push({ app: "x" }, [[1, "one"]]);
+  // The first line fits the 20 bytes that are left of the burst, and the second does not.
   await assert.rejects(
     server.push({ app: "x" }, [
-      [1, "one"],
-      [2, "this is far too much"],
+      [2, "one"],
+      [3, "this is far too much"],
     ]),
   );
   const found = await fetchPatterns(server, { query: '{app="x"}' });
