@@ -10,7 +10,7 @@ import { translateForStreams } from "../../core/logql/search/stream-labels.ts";
 import { compileSearch } from "../../core/logql/search/translate.ts";
 import { BadRequest } from "../../core/model/errors.ts";
 import { ALL_STREAMS, type Matcher } from "../../core/model/matcher.ts";
-import { getListField } from "../client/response.ts";
+import { getField, getListField } from "../client/response.ts";
 import { expandAngleSelectors } from "../terminal/angle-selectors.ts";
 import { UsageError } from "../terminal/flags.ts";
 import type { Window } from "../terminal/time-flags.ts";
@@ -52,12 +52,17 @@ export async function translateForRemote(
   { window, signal }: { window: Window; signal?: AbortSignal },
 ): Promise<string> {
   let source: RemoteSource | undefined;
-  const listLabelNames = async (matchers: readonly Matcher[]) => {
+  const get = async (route: string, query: string) => {
     // The query that follows reads the same streams, and reports what is unreadable.
     source ??= await openRemoteSource(location, { isStrict: false });
     const params = await buildWindowParams(source, window);
-    params.set("query", printMatchers(matchers));
-    return getListField<string>(await source.get("/loki/api/v1/labels", params, signal), "data");
+    params.set("query", query);
+    if (route === "query_range") params.set("limit", "1");
+    return await source.get(`/loki/api/v1/${route}`, params, signal);
   };
-  return await translateForStreams(input, listLabelNames);
+  const listLabelNames = async (matchers: readonly Matcher[]) =>
+    getListField<string>(await get("labels", printMatchers(matchers)), "data");
+  const hasLines = async (query: string) =>
+    getListField(getField(await get("query_range", query), "data"), "result").length > 0;
+  return await translateForStreams(input, listLabelNames, hasLines);
 }

@@ -46,8 +46,10 @@ export interface FieldOutlier extends FieldValue, SideCounts {
 }
 
 export interface PatternOutlier extends SideCounts {
-  /** In the syntax of the `|>` filter. */
+  /** `<_>` stands for what varies. Colour codes are left out. */
   readonly pattern: string;
+  /** Selects the pattern's lines with `|~`. With `|>`, a wildcard would match any text. */
+  readonly regex: string;
   /**
    * Set for a stack trace, which counts as one line: its innermost frame in the program's own code.
    * The pattern is then that of its exception.

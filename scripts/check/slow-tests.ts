@@ -138,6 +138,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "cmd/server/unsupported-settings.test.ts",
   "cmd/stores/s3-client.test.ts",
   "cmd/ui/browser.test.ts",
+  "cmd/ui/state/filter.test.ts",
   "cmd/ui/state/query-edit.test.ts",
   "core/analysis/outliers/outliers.test.ts",
   "core/agent/stages.test.ts",

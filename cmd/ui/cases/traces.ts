@@ -16,7 +16,7 @@ const NAMED = /SQLException: pool is empty.*at example\.shop\.Orders\.insert/;
 uiTest(
   "a split trace is one row in the overview, the list, the patterns and the outliers",
   async ({ page, user, endMs }) => {
-    const server = await startUiServer("auth_enabled: false\npattern_ingester: {enabled: true}");
+    const server = await startUiServer("auth_enabled: false");
     const atMinute = (minute: number) => Math.round(endMs - (60 - minute) * MINUTE_MS);
     const visit = (query: string) =>
       user.visit(`${server.url}/#q=${encodeURIComponent(query)}&from=${atMinute(0)}&to=${endMs}`);
@@ -49,12 +49,15 @@ uiTest(
       await visit("");
       await assertOneRow(".message");
       await checkAccessibility(page, "trace-overview");
+      await user.waitForText("50× error", ".message");
       await user.activate(NAMED);
-      await user.waitForText(NAMED, ".line.marked");
+      await user.waitForText(/^50 lines/, ".result-bar");
+      await user.waitForText(NAMED, "#line-0");
       await checkAccessibility(page, "trace-list");
-      await page.locator(".line.marked").click();
+      await page.locator("#line-0").click();
       await user.waitForText(/request failed.*SQLException.*Pool\.get.*Thread\.run/s, ".line.open");
       await checkAccessibility(page, "trace-open");
+      await visit('{app="shop"} != "served"');
       await user.activate("Raw");
       await user.waitForText(/^\s*at java.base\S+$/, ".line .text");
       await user.activate("Raw");
@@ -64,7 +67,7 @@ uiTest(
       assert.doesNotMatch(await page.locator(".side").innerText(), /total|idle|waiting/);
       await user.activate("Patterns");
       await assertOneRow(".pattern");
-      await user.waitForText("recently ingested", ".side");
+      await user.waitForText("in a sample of", ".side");
       await checkAccessibility(page, "trace-patterns");
       await user.selectMinutes(20, 30);
       await user.activate("What is different here?");
@@ -75,6 +78,12 @@ uiTest(
       await visit('{app="shop"} != "served"');
       await user.activate("Patterns");
       await assertOneRow(".pattern");
+      // No line of the trace is left.
+      await user.activate("Hide");
+      await page.locator(".empty").waitFor();
+      await visit('{app="shop"} level=error');
+      await user.waitForText(NAMED, "#line-3");
+      await user.waitForText(/\+4 lines/, "#line-3");
       await visit('{job="dump"}');
       await user.activate("Patterns");
       await user.waitForText(/^payload.*50%/, ".pattern");

@@ -24,9 +24,9 @@ import {
   type Rule,
   updateGroup,
 } from "../state/rules.ts";
-import { buildLogQueryForPoint } from "../state/series-table.ts";
+import { showSeriesLines } from "../state/series-lines.ts";
 import { hasMultipleTenants, session } from "../state/session.ts";
-import { secondsToNs, toTimeRange } from "../state/time-range.ts";
+import { secondsToNs } from "../state/time-range.ts";
 import { searchUrl, viewUrl } from "../state/view.ts";
 import { abbreviate } from "../text/escape.ts";
 import { formatNumber, pluralize } from "../text/format-number.ts";
@@ -254,14 +254,16 @@ function AlertRow({ rule, alert }: { rule: Rule; alert: Alert }) {
 function LinesLink({ rule, labels }: { rule: Rule; labels: LabelMap }) {
   const seriesLabels = Object.entries(labels).filter(([name]) => !Object.hasOwn(rule.labels, name));
   const evaluatedMs = Date.parse(rule.lastEvaluation);
-  const source = buildLogQueryForPoint(
-    rule.query,
-    Object.fromEntries(seriesLabels),
+  const point = {
+    query: rule.query,
+    labels: Object.fromEntries(seriesLabels.filter(([name]) => name !== "alertname")),
     // A rule that has never been evaluated has no usable time, so the current time is used.
-    (evaluatedMs > 0 ? evaluatedMs : Date.now()) / 1000,
-  );
+    seconds: (evaluatedMs > 0 ? evaluatedMs : Date.now()) / 1000,
+  };
   const search = getSearch(rule) && narrowSearch(getSearch(rule), seriesLabels);
-  return source ? (
-    <a href={searchUrl(search || source.query, toTimeRange(source))}>Show logs</a>
-  ) : null;
+  return (
+    <Button className="link" onClick={() => showSeriesLines(point, search)}>
+      Show logs
+    </Button>
+  );
 }

@@ -1,18 +1,18 @@
 /** Lists the field values and patterns that set the selected bars, or the matching lines, apart. */
 
-import type { ComponentChildren } from "preact";
-import { quote } from "../../../core/lib/go/quote.ts";
 import type { FieldOutlier, PatternOutlier, SideCounts } from "../../../core/ports/analysis.ts";
-import { addStage } from "../state/actions.ts";
-import type { Field } from "../state/line-fields.ts";
+import { addFilter } from "../state/actions.ts";
+import type { Filter } from "../state/filter.ts";
 import { fetchOutliers } from "../state/outliers.ts";
 import { SERVICE_LABELS } from "../state/overview.ts";
 import { formatSelector } from "../state/query-edit.ts";
+import { hidePattern } from "../state/split-traces.ts";
+import { selectedBounds } from "../state/volume.ts";
 import { abbreviate } from "../text/escape.ts";
 import { formatCount, formatPercent, pluralize } from "../text/format-number.ts";
 import { formatPattern } from "../text/format-pattern.ts";
 import { displayRange, displayTime } from "../text/time-zone.ts";
-import { Button, FilterButton } from "../view/controls.tsx";
+import { Button } from "../view/controls.tsx";
 import { useAsync } from "../view/use-async.ts";
 import { AsyncContent, Meter, Table } from "./components.tsx";
 import { Dialog } from "./dialog.tsx";
@@ -22,7 +22,8 @@ interface Row extends SideCounts {
   readonly prefix: string;
   readonly text: string;
   readonly note?: string;
-  readonly filters: ComponentChildren;
+  readonly filter: Filter;
+  readonly isTrace?: boolean;
 }
 
 export function DifferenceDialog() {
@@ -89,9 +90,11 @@ function Differences({
         return (
           <tr key={index}>
             <td>
-              <code>
-                <span class="muted">{row.prefix}</span> {abbreviate(row.text, 300)}
-              </code>
+              <Button className="entry" onClick={() => showLines(row)}>
+                <code>
+                  <span class="muted">{row.prefix}</span> {abbreviate(row.text, 300)}
+                </code>
+              </Button>
               {row.note && <small> {abbreviate(row.note, 300)}</small>}
             </td>
             <td class="share">
@@ -108,7 +111,9 @@ function Differences({
             >
               {formatShare(elsewhere)}
             </td>
-            <td class="number">{row.filters}</td>
+            <td class="number">
+              <FilterButtons {...row} />
+            </td>
           </tr>
         );
       })}
@@ -127,7 +132,6 @@ function formatShare(share: number): string {
 }
 
 function toFieldRow({ name, value, isStreamLabel, correlated, ...counts }: FieldOutlier): Row {
-  const field: Field = { name, value, origin: isStreamLabel ? "stream" : "json-or-logfmt" };
   return {
     ...counts,
     prefix: name,
@@ -135,17 +139,12 @@ function toFieldRow({ name, value, isStreamLabel, correlated, ...counts }: Field
     note: correlated
       .map((other, index) => `${index === 0 ? "with " : ""}${other.name}=${other.value}`)
       .join(", "),
-    filters: (
-      <>
-        <FilterButton field={field} />
-        <FilterButton field={field} exclude />
-      </>
-    ),
+    filter: { kind: "field", field: { name, value, origin: isStreamLabel ? "stream" : "text" } },
   };
 }
 
 function toPatternRow(
-  { pattern, frame, ...counts }: PatternOutlier,
+  { pattern, regex, frame, ...counts }: PatternOutlier,
   sample: SideCounts,
   isOverTime: boolean,
 ): Row {
@@ -157,7 +156,8 @@ function toPatternRow(
     prefix: here === 0 || elsewhere === 0 ? ifAbsent : otherwise,
     text: formatPattern(pattern),
     note: frame ? `at ${frame}` : "",
-    filters: <PatternFilters pattern={pattern} />,
+    filter: { kind: "regex", regex },
+    isTrace: frame !== undefined,
   };
 }
 
@@ -166,7 +166,7 @@ function FirstSeen({ patterns }: { patterns: readonly PatternOutlier[] }) {
   return (
     <section aria-label="First seen near the start">
       <small>First seen near the start</small>
-      {patterns.map(({ pattern, frame, onset }, index) => {
+      {patterns.map(({ pattern, regex, frame, onset }, index) => {
         const { timeMs, lines, stream } = onset!;
         const source =
           SERVICE_LABELS.map((name) => stream[name]).find(Boolean) ?? formatSelector(stream);
@@ -180,7 +180,12 @@ function FirstSeen({ patterns }: { patterns: readonly PatternOutlier[] }) {
                 {pluralize(lines, "line")}
               </small>
             </p>
-            <PatternFilters pattern={pattern} />
+            {/* The message may precede the selection. */}
+            <FilterButtons
+              filter={{ kind: "regex", regex }}
+              isTrace={frame !== undefined}
+              lines={0}
+            />
           </div>
         );
       })}
@@ -188,19 +193,28 @@ function FirstSeen({ patterns }: { patterns: readonly PatternOutlier[] }) {
   );
 }
 
-function PatternFilters({ pattern }: { pattern: string }) {
+type Target = Pick<Row, "filter" | "isTrace" | "lines">;
+
+/** A row counts the lines of the selected time. If it has none there, the whole range shows them. */
+function showLines({ filter, lines }: Target): void {
+  addFilter(filter, { bounds: lines > 0 ? selectedBounds.value : undefined });
+}
+
+function FilterButtons(target: Target) {
+  const { filter, isTrace = false } = target;
+  const subject =
+    filter.kind === "field"
+      ? `lines with ${filter.field.name} ${abbreviate(filter.field.value, 40)}`
+      : "this pattern";
+  const bounds = selectedBounds.value;
+  const exclude = () =>
+    filter.kind === "regex"
+      ? hidePattern(filter.regex, { isTrace, bounds })
+      : addFilter(filter, { exclude: true, bounds });
   return (
     <>
-      <Button
-        icon="equal"
-        name="Only this pattern"
-        onClick={() => addStage(`|> ${quote(pattern)}`)}
-      />
-      <Button
-        icon="equalNot"
-        name="Exclude this pattern"
-        onClick={() => addStage(`!> ${quote(pattern)}`)}
-      />
+      <Button icon="equal" name={`Only ${subject}`} onClick={() => showLines(target)} />
+      <Button icon="equalNot" name={`Exclude ${subject}`} onClick={exclude} />
     </>
   );
 }

@@ -6,16 +6,10 @@
 
 import { computed, signal, useSignal } from "@preact/signals";
 import { RESERVED } from "../../../core/logql/syntax/tokens.ts";
-import {
-  addFieldFilter,
-  editSearch,
-  searchInput,
-  setQuery,
-  toggleColumn,
-} from "../state/actions.ts";
+import { addFilter, setQuery, toggleColumn } from "../state/actions.ts";
 import { fetchCounts, type TopValues } from "../state/counts.ts";
 import { closeDialog } from "../state/dialog.ts";
-import type { Field } from "../state/line-fields.ts";
+import { type Field, MAX_PARSED_LENGTH } from "../state/line-fields.ts";
 import { summarizeFields } from "../state/loaded-fields.ts";
 import { notify } from "../state/notice.ts";
 import {
@@ -69,10 +63,14 @@ export const groupingFields = computed(() => {
 });
 /**
  * Whether fields are counted in the browser instead of on the server. That is the case if the
- * sample contains every matching line, and during live tail.
+ * sample has every matching line and can be parsed, and during live tail.
  */
 const countsLocally = computed(
-  () => isLive.value || (!isTruncated.value && lines.value.length === lineSample.value.length),
+  () =>
+    isLive.value ||
+    (!isTruncated.value &&
+      lines.value.length === lineSample.value.length &&
+      lineSample.value.every(({ text }) => text.length <= MAX_PARSED_LENGTH)),
 );
 const activeTab = signal<"Fields" | "Patterns">("Fields");
 /** The fields that the user has expanded or collapsed. This persists across searches. */
@@ -98,7 +96,7 @@ function FieldList() {
   const { value: counted, errorText } = useAsync(
     async (signal) => {
       // The unnamed field only serves to add the JSON and logfmt parsers to the query.
-      const { query } = withParser(request.query, { name: "", origin: "json-or-logfmt" });
+      const { query } = withParser(request.query, { name: "", origin: "text" });
       if (!listsAll.value) return undefined;
       const counts = await fetchCounts("field_counts", request, { query }, signal);
       const loaded = new Set(fields.peek().map(({ name }) => name));
@@ -122,7 +120,7 @@ function FieldList() {
       name,
       count: lines,
       // A field counts as a stream label only if "stream" is its sole source.
-      origin: String(sources) === "stream" ? "stream" : "json-or-logfmt",
+      origin: String(sources) === "stream" ? "stream" : "text",
     });
   const shown = [...fieldsByName.values()].filter(({ name }) =>
     name.toLowerCase().includes(nameFilter.value),
@@ -270,7 +268,7 @@ function FieldValues({ field }: { field: ListedField }) {
             title={`Only lines with ${name} ${abbreviate(value)}`}
             data-about={formatEstimate(lines)}
             style={{ "--share": `${(100 * lines) / topValues.lines}%` }}
-            onClick={() => addFieldFilter({ name, value, origin })}
+            onClick={() => addFilter({ kind: "field", field: { name, value, origin } })}
           >
             <span>{abbreviate(value) || "(empty)"}</span>
           </button>
@@ -281,9 +279,7 @@ function FieldValues({ field }: { field: ListedField }) {
         {checked.value.length > 0 && (
           <Button
             className="main"
-            onClick={() =>
-              editSearch({ logql: withAnyValue(searchInput.value.logql, field, checked.value) })
-            }
+            onClick={() => addFilter({ kind: "values", field, values: checked.value })}
           >
             Apply filter ({checked.value.length})
           </Button>

@@ -5,6 +5,7 @@
 
 import { useMemo, useState } from "preact/hooks";
 import { expandUrlTemplate } from "../../../core/lib/net/url-template.ts";
+import { bareName } from "../../../core/logql/stages/name-table.ts";
 import { sanitizeName } from "../../../core/logql/stages/sanitize.ts";
 import { findEverywhere, toggleColumn } from "../state/actions.ts";
 import { copyToClipboard } from "../state/clipboard.ts";
@@ -21,6 +22,7 @@ import { Button, FilterButton } from "../view/controls.tsx";
 import { LineText } from "./line-text.tsx";
 import { TextFilters } from "./text-filters.tsx";
 
+const MAX_FIELDS = 250;
 const MAX_IDENTIFIERS = 5;
 const IDENTIFIER_SEARCH_LENGTH = 2000;
 
@@ -37,7 +39,7 @@ const MEMBERS_PER_PAGE = 100;
 const LINK_MARGIN_MS = 15 * 60_000;
 
 export function LineDetail({ line }: { line: Line }) {
-  const fields = extractFields(line);
+  const fields = listShownFields(line);
   const longestName = Math.max(0, ...fields.map(({ name }) => name.length));
   const [asTree, setAsTree] = useState(false);
   return (
@@ -61,7 +63,7 @@ export function LineDetail({ line }: { line: Line }) {
       </div>
       {asTree && <JsonTree text={line.text} />}
       {findIdentifiers(line.text, fields).map((text) => (
-        <TextFilters key={text} text={text} />
+        <TextFilters key={text} text={text} filter={{ kind: "value", value: text }} />
       ))}
       <FieldList
         title="Fields"
@@ -75,6 +77,14 @@ export function LineDetail({ line }: { line: Line }) {
       />
     </div>
   );
+}
+
+/** Leaves out a field that only repeats the label of the same name. */
+function listShownFields(line: Line): Field[] {
+  const labels = { ...line.labels.stream, ...line.labels.metadata };
+  return extractFields(line)
+    .filter(({ name, value }) => bareName(name) === name || labels[bareName(name)] !== value)
+    .slice(0, MAX_FIELDS);
 }
 
 /**

@@ -9,7 +9,6 @@
  */
 
 import { useLayoutEffect, useMemo, useReducer, useRef } from "preact/hooks";
-import { foldTraces } from "../state/fold-traces.ts";
 import { gapMsBefore, sourceColumn, timestampsNeedDate } from "../state/list-layout.ts";
 import { foldsRepeats, showsRawLines } from "../state/preferences.ts";
 import { ROW_HEIGHT, RowHeights } from "../state/row-heights.ts";
@@ -24,6 +23,7 @@ import {
   traceFolder,
 } from "../state/rows.ts";
 import { isLive, isPaused, loadMore, searchPhase } from "../state/search.ts";
+import { foldAndCompleteTraces } from "../state/split-traces.ts";
 import { view } from "../state/view.ts";
 import { abbreviate } from "../text/escape.ts";
 import { LineRow } from "./line-row.tsx";
@@ -35,7 +35,7 @@ const MAX_CONTENT_HEIGHT = 15_000_000;
 /** The next page is requested this many rows before the end. */
 const PREFETCH_ROWS = 200;
 
-traceFolder.value = foldTraces;
+traceFolder.value = foldAndCompleteTraces;
 
 export function LineList() {
   const container = useRef<HTMLDivElement>(null);

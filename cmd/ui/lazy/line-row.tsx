@@ -1,9 +1,12 @@
 /** One row of the line list: gap marker, timestamp, columns, text, and details when expanded. */
 
+import { useEffect } from "preact/hooks";
 import type { Line } from "../state/line.ts";
 import { extractFields } from "../state/line-fields.ts";
 import { timestampsNeedDate } from "../state/list-layout.ts";
+import { showsRawLines } from "../state/preferences.ts";
 import { selectLine, toggleExpanded } from "../state/rows.ts";
+import { completeTrace } from "../state/split-traces.ts";
 import { view } from "../state/view.ts";
 import { abbreviate } from "../text/escape.ts";
 import { formatCount } from "../text/format-number.ts";
@@ -41,6 +44,11 @@ export function LineRow({
   gapMs,
   repeats,
 }: RowProps) {
+  useEffect(() => {
+    const controller = new AbortController();
+    if (!showsRawLines.value) completeTrace(line, controller.signal);
+    return () => controller.abort();
+  }, [line, showsRawLines.value]);
   const { columns } = view.value;
   const fields = columns.length > 0 ? extractFields(line) : [];
   const time = BigInt(line.time);

@@ -4,7 +4,7 @@ import { LiveTail } from "../state/live-tail.ts";
 import { activeSearch, isPaused } from "../state/search.ts";
 import { escapeText } from "../text/escape.ts";
 import { formatCount, pluralize } from "../text/format-number.ts";
-import { displayRange } from "../text/time-zone.ts";
+import { displayRange, displayTime } from "../text/time-zone.ts";
 import { Button } from "../view/controls.tsx";
 
 export function LiveBar() {
@@ -17,6 +17,7 @@ export function LiveBar() {
   if (tail === undefined) return null;
   const connectionError = tail.connectionError.value;
   const dropped = tail.dropped.value;
+  const completeSince = tail.completeSince.value;
   const paused = isPaused.value;
   const connectedStatus = paused ? "Paused" : "Following";
   return (
@@ -52,6 +53,13 @@ export function LiveBar() {
           </Button>
         </div>
       </section>
+      {completeSince && (
+        <p class="warning row">
+          The connection was lost. Lines that arrived meanwhile are missing if their time is before{" "}
+          {displayTime(completeSince)}.
+          <Button onClick={() => tail.fetchLateLines()}>Fetch the hour before</Button>
+        </p>
+      )}
       {dropped && (
         <p class="warning row">
           The server dropped {pluralize(dropped.count, "line")}, {displayRange(dropped)}.

@@ -6,18 +6,13 @@
 
 import { signal, useSignal } from "@preact/signals";
 import { useMemo } from "preact/hooks";
-import { runSearch, setQuery } from "../state/actions.ts";
+import { runSearch } from "../state/actions.ts";
 import { saveFile } from "../state/download.ts";
-import { notify } from "../state/notice.ts";
+import { formatSelector } from "../state/query-edit.ts";
 import { activeSearch, metricResult, searchDurationMs } from "../state/search.ts";
-import {
-  buildLogQueryForPoint,
-  buildSeriesTable,
-  isSummable,
-  type SeriesColumn,
-} from "../state/series-table.ts";
-import { secondsToNs, toTimeRange } from "../state/time-range.ts";
-import { updateView } from "../state/view.ts";
+import { showSeriesLines } from "../state/series-lines.ts";
+import { buildSeriesTable, isSummable, type SeriesColumn } from "../state/series-table.ts";
+import { secondsToNs } from "../state/time-range.ts";
 import { abbreviate } from "../text/escape.ts";
 import { csvRow } from "../text/file-formats.ts";
 import { formatNumber, pluralize } from "../text/format-number.ts";
@@ -50,18 +45,29 @@ export function MetricResult() {
     );
 
   const selectedTime = displayTime(secondsToNs(times[selectedIndex.value]!));
-  const showLines = ({ labels }: SeriesColumn) => {
-    const source = buildLogQueryForPoint(request.query, labels, times[selectedIndex.value]!);
-    if (source === undefined) return notify("this query has no log selector");
-    updateView({ range: toTimeRange(source), query: source.query });
-    setQuery(source.query);
+  const showLines = ({ labels, values, max }: SeriesColumn) => {
+    // A series without lines at the selected time is opened at its own peak.
+    const index = values[selectedIndex.value] === null ? values.indexOf(max) : selectedIndex.value;
+    const absent = allSeries.flatMap((other) =>
+      Object.keys(other.labels).map((name) => [name, ""]),
+    );
+    return showSeriesLines({
+      query: request.query,
+      labels: { ...Object.fromEntries(absent), ...labels },
+      seconds: times[index] ?? times[selectedIndex.value]!,
+    });
   };
   const saveCsv = () => {
     const rows = times.map((time, timeIndex) => [
       formatRfc3339(secondsToNs(time)),
       ...allSeries.map(({ values }) => String(values[timeIndex] ?? "")),
     ]);
-    saveFile([["time", ...allSeries.map(({ name }) => name)], ...rows].map(csvRow).join(""), "csv");
+    saveFile(
+      [["time", ...allSeries.map(({ labels }) => formatSelector(labels))], ...rows]
+        .map(csvRow)
+        .join(""),
+      "csv",
+    );
   };
   // Each row keeps its index in `allSeries` as its rank, which determines its colour in the chart.
   const tableRows = [...allSeries.entries()]
@@ -126,7 +132,9 @@ export function MetricResult() {
           <tr key={rank}>
             <td>
               <SeriesColour index={rank} />
-              <code>{abbreviate(column.name)}</code>
+              <code title={abbreviate(formatSelector(column.labels), 1000)}>
+                {abbreviate(column.name)}
+              </code>
             </td>
             {aggregates.map((name) => (
               <td class="number" key={name} data-label={name}>

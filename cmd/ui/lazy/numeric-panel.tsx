@@ -10,6 +10,7 @@ import { editSearch, searchInput, toLogQl, zoomHistory, zoomOut } from "../state
 import { formatCost } from "../state/cost.ts";
 import {
   CHARTED_STATISTICS,
+  countLeftOut,
   type Distribution,
   loadDistribution,
   loadTimeline,
@@ -68,9 +69,27 @@ export function NumericPanel() {
       <ErrorMessage text={errorText} />
       {source && <Timeline key={`timeline ${source.field.name}`} source={source} />}
       {source && <DistributionSection key={source.field.name} source={source} />}
+      {source && <LeftOutLines source={source} />}
       {globalStage && <small>The charts include all lines before | {globalStage}.</small>}
       <Button icon="x" name="Close the chart" onClick={() => updateView({ chart: "" })} />
     </section>
+  );
+}
+
+function LeftOutLines({ source }: { source: NumericSource }) {
+  const { field, logQuery, start, end } = source;
+  const { value } = useAsync(
+    (signal) => countLeftOut(source, signal),
+    [logQuery, field.name, field.unit, start, end],
+  );
+  const example = value?.values[0];
+  if (example === undefined) return null;
+  return (
+    <p class="warning">
+      The charts leave out {pluralize(value!.lines, "line")} whose {abbreviate(field.name)} is not a{" "}
+      {field.unit === "bytes" ? "size" : field.unit}, such as{" "}
+      <code>{abbreviate(example.value, 40)}</code>.
+    </p>
   );
 }
 

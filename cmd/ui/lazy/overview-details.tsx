@@ -1,16 +1,17 @@
 /** The parts of the overview screen that load on demand: firing alerts and a service's messages. */
 
-import { quote } from "../../../core/lib/go/quote.ts";
+import type { SearchInput } from "../../../core/logql/search/input.ts";
 import { toLogQl } from "../state/actions.ts";
+import { fetchCounts } from "../state/counts.ts";
 import { fetchLines } from "../state/fetch-lines.ts";
-import type { Line } from "../state/line.ts";
-import { formatLineRef, toLineRef } from "../state/line-ref.ts";
-import { sampleMessages } from "../state/message-sample.ts";
+import { applyFilter } from "../state/filter.ts";
+import { groupLines, type Pattern } from "../state/group-lines.ts";
 import { incidentBounds, type Overview, type Service } from "../state/overview.ts";
+import { fetchSample, nameTraces } from "../state/patterns.ts";
 import { loadRules } from "../state/rules.ts";
-import { withLevels } from "../state/search-terms.ts";
+import { joinInput, withLevels } from "../state/search-terms.ts";
 import { hasMultipleTenants } from "../state/session.ts";
-import { secondsToNs, toTimeRange } from "../state/time-range.ts";
+import { chooseStepSeconds, type TimeBounds, toTimeRange } from "../state/time-range.ts";
 import { searchUrl, viewUrl } from "../state/view.ts";
 import { abbreviate } from "../text/escape.ts";
 import { formatCount, pluralize } from "../text/format-number.ts";
@@ -19,6 +20,8 @@ import { AsyncContent, LineExcerpt } from "./components.tsx";
 import { LineContent } from "./line-content.tsx";
 
 const MESSAGES_SHOWN = 4;
+/** A trace can take several patterns. */
+const MAX_PATTERNS = 12;
 
 interface Props {
   readonly service: Service;
@@ -77,36 +80,28 @@ function TopMessages({ service, overview }: Props) {
     ? incidentBounds(overview, { ...incident, from: incident.from - 1 })
     : overview;
   const result = useAsync(
-    async (signal) =>
-      sampleMessages(await toLogQl({ logql: selector, words }, signal), sampleRange, signal),
+    async (signal) => {
+      const query = await toLogQl({ logql: selector, words }, signal);
+      const sample = await fetchSample(query, sampleRange, signal);
+      const patterns = await nameTraces(await groupLines(sample, MAX_PATTERNS), signal);
+      return { size: sample.length, patterns };
+    },
     [service],
   );
   return (
     <AsyncContent result={result}>
-      {({ lines: sampledLines, patterns }) => (
+      {({ size, patterns }) => (
         <>
-          {patterns
-            .slice(0, MESSAGES_SHOWN)
-            .map(({ pattern, example, example: { level }, count, trace }, index) => (
-              <a
-                class={`message ${level}`}
-                key={index}
-                href={
-                  trace?.line.parts
-                    ? traceUrl(selector, trace.line)
-                    : searchUrl(`${selector} |> ${quote(pattern)} ${words}`)
-                }
-              >
-                <b>
-                  {formatCount(count)}× {level}
-                </b>
-                <code class="text">
-                  <LineContent line={trace?.line ?? example} extent="preview" />
-                </code>
-              </a>
-            ))}
+          {patterns.slice(0, MESSAGES_SHOWN).map((pattern) => (
+            <Message
+              key={pattern.regex}
+              pattern={pattern}
+              search={{ logql: selector, words }}
+              bounds={overview}
+            />
+          ))}
           <small>
-            The most frequent messages in a sample of {pluralize(sampledLines.length, "line")}.{" "}
+            The most frequent messages in a sample of {pluralize(size, "line")}, counted in all.{" "}
             <a href={searchUrl(`${selector} ${words}`)}>
               All errors{includesWarnings && " and warnings"}
             </a>
@@ -117,10 +112,38 @@ function TopMessages({ service, overview }: Props) {
   );
 }
 
-/** A pattern filter would drop the frames of a split trace, so this links to it among its neighbours. */
-function traceUrl(query: string, trace: Line): string {
-  const time = BigInt(trace.time);
-  const range = toTimeRange({ start: time - secondsToNs(300), end: time + secondsToNs(2) });
-  const line = formatLineRef(toLineRef(trace));
-  return viewUrl({ screen: "search", query, range, line, oldestFirst: false, by: "", chart: "" });
+/** The count and the link come from one search. */
+function Message({
+  pattern: { regex, lines, trace },
+  search,
+  bounds,
+}: {
+  pattern: Pattern;
+  search: SearchInput;
+  bounds: TimeBounds;
+}) {
+  const example = lines[0]!;
+  const input = applyFilter(search, { kind: "regex", regex });
+  const { value: count } = useAsync(
+    async (signal) => {
+      const parameters = {
+        query: await toLogQl(input, signal),
+        step: chooseStepSeconds(bounds, 10),
+      };
+      const { series } = await fetchCounts("line_counts", bounds, parameters, signal);
+      return series.flatMap(({ counts }) => counts).reduce((sum, [, lines]) => sum + lines, 0);
+    },
+    [regex, bounds.start, bounds.end],
+  );
+  return (
+    <a class={`message ${example.level}`} href={searchUrl(joinInput(input)!, toTimeRange(bounds))}>
+      <b>
+        {count !== undefined && `${formatCount(count)}× `}
+        {example.level}
+      </b>
+      <code class="text">
+        <LineContent line={trace?.line ?? example} extent="preview" />
+      </code>
+    </a>
+  );
 }

@@ -26,7 +26,7 @@ export function SearchResults() {
   if (metricResult.value) return <MetricResult />;
   return (
     <>
-      {selectedText.value && <TextFilters text={selectedText.value} className="card selection" />}
+      {selectedText.value && <TextFilters {...selectedText.value} className="card selection" />}
       <SearchHint />
       <ResultHeader />
       {isEmpty.value ? (

@@ -2,12 +2,27 @@
  * Buttons that include, exclude or search for a piece of a log line, such as the user's text
  * selection or a request ID.
  */
-import { quote } from "../../../core/lib/go/quote.ts";
-import { addStage, findEverywhere } from "../state/actions.ts";
+
+import { quotePhrase } from "../../../core/logql/search/parse.ts";
+import { addFilter, findEverywhere, setQuery } from "../state/actions.ts";
+import type { Filter } from "../state/filter.ts";
 import { abbreviate } from "../text/escape.ts";
 import { Button } from "../view/controls.tsx";
 
-export function TextFilters({ text, className = "" }: { text: string; className?: string }) {
+export function TextFilters({
+  text,
+  filter,
+  className = "",
+}: {
+  text: string;
+  filter: Filter;
+  className?: string;
+}) {
+  const find = () => {
+    if (filter.kind === "field") findEverywhere(filter.field.value);
+    else if (filter.kind === "value") findEverywhere(text);
+    else setQuery(quotePhrase(text));
+  };
   return (
     // Pressing a button must not clear the selection before the click.
     <div
@@ -17,13 +32,13 @@ export function TextFilters({ text, className = "" }: { text: string; className?
       onMouseDown={(event) => event.preventDefault()}
     >
       <code>{abbreviate(text, 60)}</code>
-      <Button className="link" onClick={() => addStage(`|= ${quote(text)}`)}>
+      <Button className="link" onClick={() => addFilter(filter)}>
         Include
       </Button>
-      <Button className="link" onClick={() => addStage(`!= ${quote(text)}`)}>
+      <Button className="link" onClick={() => addFilter(filter, { exclude: true })}>
         Exclude
       </Button>
-      <Button className="link" onClick={() => findEverywhere(text)}>
+      <Button className="link" onClick={find}>
         Find in all streams
       </Button>
     </div>

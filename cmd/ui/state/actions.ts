@@ -7,16 +7,17 @@
 
 import { computed, signal } from "@preact/signals";
 import { type SearchInput, splitInput } from "../../../core/logql/search/input.ts";
-import { errorMessage } from "./api.ts";
+import { errorMessage, fetchData } from "./api.ts";
 import { costToConfirm, estimateCost } from "./cost.ts";
 import { closeDialog, openDialog } from "./dialog.ts";
+import { applyFilter, type Filter } from "./filter.ts";
 import { addToHistory } from "./history.ts";
 import { fetchLabelNames } from "./label-names.ts";
-import type { Field } from "./line-fields.ts";
 import { notify } from "./notice.ts";
-import { extractSelector, listGlobalStages, withFilter, withStage } from "./query-edit.ts";
+import { extractSelector, listGlobalStages } from "./query-edit.ts";
 import { isLogQuery } from "./query-syntax.ts";
 import {
+  activeSearch,
   failSearch,
   isLive,
   resetSearch,
@@ -25,7 +26,7 @@ import {
   search,
   searchPhase,
 } from "./search.ts";
-import { formatTerm, joinInput } from "./search-terms.ts";
+import { formatWholeValue, joinInput } from "./search-terms.ts";
 import { hasMultipleTenants, mayRunUnconfirmed } from "./session.ts";
 import {
   LAST_HOUR,
@@ -119,17 +120,22 @@ export async function toLogQl(
 ): Promise<string> {
   if (words === "") return logql;
   const bounds = resolveRange(view.value.range, nowNs());
-  // Whether every selected stream has the label. A selector that matches no stream yields no label
-  // names.
+  const listLabels = (query: string) => fetchLabelNames({ ...bounds, query }, signal);
+  const hasStreams = async (selector: string) => (await listLabels(selector)).length > 0;
   const isStreamLabel = async (name: string) => {
-    const query = extractSelector(logql)!;
-    if (!(await fetchLabelNames({ ...bounds, query }, signal)).includes(name)) return false;
+    const selector = extractSelector(logql)!;
+    if (!(await listLabels(selector)).includes(name)) return false;
     // `slice(1)` drops the selector's opening brace.
-    const withoutLabelSelector = `{${name}="", ${query.slice(1)}`;
-    return (await fetchLabelNames({ ...bounds, query: withoutLabelSelector }, signal)).length === 0;
+    return !(await hasStreams(`{${name}="", ${selector.slice(1)}`));
+  };
+  const hasLines = async (query: string) => {
+    const request = { ...bounds, query, limit: 1, strict: false };
+    return (
+      (await fetchData<{ result: unknown[] }>("query_range", request, signal)).result.length > 0
+    );
   };
   const { translateSearch } = await import("../../../core/logql/search/translate.ts");
-  return await translateSearch({ logql, words }, { isStreamLabel });
+  return await translateSearch({ logql, words }, { isStreamLabel, hasStreams, hasLines });
 }
 
 export function toggleLive(): void {
@@ -146,18 +152,27 @@ export function editSearch(change: Partial<SearchInput>): void {
   else toLogQl(input).then(setQuery, (error) => failSearch(errorMessage(error)));
 }
 
-/**
- * Narrows the search to the lines with a field's value, or excludes them. It adds a LogQL filter,
- * because the search term `name=value` would also match that text anywhere in a line.
- */
-export function addFieldFilter(field: Field, options: { exclude?: boolean } = {}): void {
-  editSearch({ logql: withFilter(searchInput.value.logql, field, options) });
+/** Narrows the search to the lines of a filter, or to all others. `bounds` is where they were counted. */
+export function addFilter(
+  filter: Filter,
+  { exclude = false, bounds }: { exclude?: boolean; bounds?: TimeBounds | undefined } = {},
+): void {
+  const input = applyFilter(searchInput.value, filter, {
+    exclude,
+    query: activeSearch.value?.query,
+  });
+  if (bounds !== undefined) {
+    zoomHistory.value = [...zoomHistory.value, view.value.range];
+    // The text is changed too, so that Back returns to the previous search in one step.
+    updateView({ range: toTimeRange(bounds), query: joinInput(input) ?? view.value.query });
+  }
+  editSearch(input);
 }
 
-/** Searches all streams for a value: in the text, in the label that it is from, and as an ID. */
+/** Searches all streams for a whole value: in the text, in any metadata, and in the label that it is from. */
 export function findEverywhere(value: string, labelName?: string): void {
-  const term = formatTerm(value);
-  setQuery(labelName ? `${term} OR ${labelName}=${term}` : term);
+  const term = formatWholeValue(value);
+  setQuery(labelName ? `${term} OR ${labelName}${term.slice(1)}` : term);
 }
 
 /**
@@ -176,10 +191,6 @@ export function setQuery(text: string): void {
   }
   draftQuery.value = text;
   void runSearch();
-}
-
-export function addStage(stage: string): void {
-  editSearch({ logql: withStage(searchInput.value.logql, stage) });
 }
 
 export function toggleColumn(name: string): void {

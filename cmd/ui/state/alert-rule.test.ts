@@ -32,7 +32,7 @@ test("the YAML of any search and metric is a valid rule with the same name and e
   const metrics: AlertMetric[] = [
     COUNT,
     { ...COUNT, direction: "below" },
-    { ...COUNT, by: { name: "path", origin: "json-or-logfmt" } },
+    { ...COUNT, by: { name: "path", origin: "text" } },
     { ...COUNT, field: { name: "took", unit: "duration" } },
   ];
   const name = `Ann's "alert": #1`;

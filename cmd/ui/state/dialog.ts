@@ -3,6 +3,7 @@ import { signal } from "@preact/signals";
 import type { Line } from "./line.ts";
 import { type LineRef, toLineRef } from "./line-ref.ts";
 import { formatSelector } from "./query-edit.ts";
+import { view } from "./view.ts";
 
 export type DialogName =
   | "AlertDialog"
@@ -41,6 +42,8 @@ export function showContext(line: Line): void {
 }
 
 export function showContextAt(lineRef: LineRef, selector: string): void {
-  contextTarget.value = { lineRef, selector };
+  // The text that such a stage makes is not the stored one, so only the time identifies the line.
+  const isReformatted = /\|\s*(line_format|decolorize|unpack)\b/.test(view.value.query);
+  contextTarget.value = { lineRef: isReformatted ? { ...lineRef, hash: "" } : lineRef, selector };
   openDialog("ContextDialog");
 }

@@ -29,3 +29,23 @@ test("interleaved traces fold as they would without the results of earlier calls
     }
   }
 });
+
+test("a trace stays one row across a line of another thread and a short pause", () => {
+  const texts = [
+    "12:00:00 ERROR request failed",
+    "java.lang.IllegalStateException: closed",
+    "\tat shop.Orders.insert(Orders.java:58)",
+    "12:00:00 INFO served order 7",
+    "\tat shop.Main.run(Main.java:9)",
+    "\tat java.base/java.lang.Thread.run(Thread.java:1583)",
+  ];
+  const labels = { stream: { pod: "a" }, metadata: {}, parsed: {} };
+  const lines = texts.map((text, row): Line => {
+    const time = `${1000 + row + (row === 5 ? 1200 : 0)}000000`;
+    return { time, text, labels, level: row === 0 ? "error" : "none" };
+  });
+  assert.deepEqual(
+    foldTraces(lines, true).map(({ text }) => text),
+    [texts.toSpliced(3, 1).join("\n"), texts[3]],
+  );
+});

@@ -7,6 +7,7 @@ import type { Line } from "./line.ts";
 
 export interface LineRef {
   readonly time: string;
+  /** "" stands for any line with the timestamp. */
   readonly hash: string;
 }
 
@@ -25,5 +26,5 @@ export function parseLineRef(text: string): LineRef | undefined {
 }
 
 export function matchesLineRef({ time, hash }: LineRef, line: Line): boolean {
-  return line.time === time && toLineRef(line).hash === hash;
+  return line.time === time && (hash === "" || toLineRef(line).hash === hash);
 }

@@ -37,6 +37,7 @@ const SAMPLE_TICKS = 20;
 const ANNOUNCE_TICKS = 100;
 /** A backfill extends this far past its gap, because agents batch lines and clocks differ. */
 const BACKFILL_MARGIN_NS = 30_000_000_000n;
+const HOUR_NS = 3_600_000_000_000n;
 
 export class LiveTail {
   /** Why there is no connection; "" when there is one. */
@@ -46,6 +47,8 @@ export class LiveTail {
   readonly linesPerSecond = signal(0);
   readonly announcement = signal("");
   readonly dropped = signal<(TimeBounds & { count: number }) | undefined>(undefined);
+  /** After a reconnect, the time from which the backfill has read. Lines that came late may be older. */
+  readonly completeSince = signal<bigint | undefined>(undefined);
   readonly #query: string;
   readonly #controller = new AbortController();
   readonly #timer = setInterval(() => this.#render(), RENDER_INTERVAL_MS);
@@ -79,7 +82,7 @@ export class LiveTail {
     this.#buffer = new TailBuffer();
     this.#since = nowNs();
     this.#unrenderedLines = 0;
-    this.dropped.value = undefined;
+    this.dropped.value = this.completeSince.value = undefined;
     lines.value = [];
     isPaused.value = false;
   }
@@ -98,6 +101,17 @@ export class LiveTail {
     // Keep the warning if the server dropped more lines during the backfill.
     if (bounds && (await this.#backfill(bounds)) && this.dropped.value === bounds)
       this.dropped.value = undefined;
+  }
+
+  /** Also reads the lines that arrived during a gap with a timestamp from the hour before it. */
+  async fetchLateLines(): Promise<void> {
+    const end = this.completeSince.value;
+    if (
+      end &&
+      (await this.#backfill({ start: end - HOUR_NS, end })) &&
+      this.completeSince.value === end
+    )
+      this.completeSince.value = undefined;
   }
 
   /** Adds the lines of a time range to the buffer. Returns whether the query succeeded. */
@@ -127,6 +141,7 @@ export class LiveTail {
     socket.onopen = async () => {
       this.connectionError.value = "";
       this.#lastActivity = nowNs();
+      if (this.#gapStart) this.completeSince.value = this.#gapStart;
       const isFilled =
         this.#gapStart &&
         (await this.#backfill({ start: this.#gapStart, end: nowNs() + BACKFILL_MARGIN_NS }));

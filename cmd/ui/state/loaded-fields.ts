@@ -37,12 +37,15 @@ export function summarizeFields(lines: readonly Line[]): readonly FieldSummary[]
   const fields = new Map<string, FieldCounts>();
   for (const line of lines) {
     for (const { name, value, origin } of extractFields(line)) {
+      // To a filter, an empty field is the same as none.
+      if (value === "") continue;
       let field = fields.get(name);
       if (field === undefined) {
         field = { origin, type: undefined, count: 0, values: new Map() };
         fields.set(name, field);
       }
-      field.origin = mergeOrigins(field.origin, origin);
+      // A filter on the text's fields also sees labels and metadata.
+      if (field.origin !== origin) field.origin = "text";
       field.count++;
       const valueCount = field.values.get(value);
       if (valueCount === undefined) field.type = mergeFieldTypes(field.type, inferFieldType(value));
@@ -65,17 +68,4 @@ export function summarizeFields(lines: readonly Line[]): readonly FieldSummary[]
       count,
       values: [...values].sort(([, a], [, b]) => b - a),
     }));
-}
-
-/**
- * Combines the origins (stream label, metadata, JSON or logfmt) of a field that comes from
- * different places in different lines. An origin in the line text wins, because a filter after a
- * parser stage also sees labels and metadata.
- */
-function mergeOrigins(a: Field["origin"], b: Field["origin"]): Field["origin"] {
-  if (a === b) return a;
-  const inText = [a, b].filter(
-    (item) => item === "json" || item === "logfmt" || item === "json-or-logfmt",
-  );
-  return inText.length === 2 ? "json-or-logfmt" : (inText[0] ?? "metadata");
 }

@@ -3,12 +3,13 @@
  * percentiles over time, and a histogram of its values. The server computes both over all matching
  * lines.
  */
-import { fetchCounts } from "./counts.ts";
+import { fetchCounts, type TopValues } from "./counts.ts";
 import type { LabelMap } from "./line.ts";
 import {
   BUCKET_LABEL,
   buildBucketQuery,
   buildCombinedStatisticsQuery,
+  buildLeftOutQuery,
   buildStatisticQuery,
   chooseEdges,
   type NumericField,
@@ -80,6 +81,12 @@ export async function loadDistribution(
   const counts = Array<number>(edges.length - 1).fill(0);
   for (const { value, lines } of values) counts[Number(value)] = lines;
   return { summary, edges, counts };
+}
+
+/** Counts the lines whose value has another unit or is no number, and gives the most frequent such value. */
+export async function countLeftOut(source: NumericSource, signal: AbortSignal): Promise<TopValues> {
+  const { query, label } = buildLeftOutQuery(source.logQuery, source.field);
+  return await fetchCounts("top_values", source, { query, field: label, limit: 1 }, signal);
 }
 
 async function loadSummary(

@@ -116,7 +116,7 @@ export function buildCombinedStatisticsQuery(
 function extractField(logQuery: string, { name }: NumericField): { query: string; label: string } {
   const { query, label } = withParser(extractLogQuery(logQuery)!, {
     name,
-    origin: "json-or-logfmt",
+    origin: "text",
   });
   return { query: withoutErrors(query), label };
 }
@@ -133,6 +133,17 @@ export function buildBucketQuery(
   // No value is below the first edge, so this only drops lines that have no valid quantity.
   const hasQuantity = `| ${label}>=${formatOperand(edges[0]!, field)} | __error__=""`;
   return `${query} ${hasQuantity} | label_format ${BUCKET_LABEL}="${template}"`;
+}
+
+/** Builds a log query for the lines that have the field, but not as a quantity of the charted unit. */
+export function buildLeftOutQuery(
+  logQuery: string,
+  field: NumericField,
+): { query: string; label: string } {
+  const { query, label } = extractField(logQuery, field);
+  // A value that cannot be compared passes the filter, with an error.
+  const hasError = `| ${label}!="" | ${label}<${formatOperand(0, field)} | __error__!=""`;
+  return { query: withoutErrors(`${query} ${hasError}`), label };
 }
 
 /** Builds a template that prints the bucket of `$v`, which is at least `first` and below `end`. */

@@ -100,12 +100,18 @@ test("withFilter() selects the line with the field, and its negation all other l
 });
 
 test("withFilter() adds a stream label to the selector, and other fields before the range", () => {
-  const edited = (query: string, origin: "stream" | "json") =>
+  const edited = (query: string, origin: "stream" | "text") =>
     withFilter(query, { name: "app", value: "a", origin });
   assert.equal(edited('{app=~".+"} |= "x"', "stream"), '{app="a"} |= "x"');
-  assert.equal(edited('{b="c"} | first 3', "json"), '{b="c"} | json | logfmt | app="a" | first 3');
+  assert.equal(
+    edited('{b="c"} | first 3', "text"),
+    '{b="c"} | json | logfmt | drop __noise__ | app="a" | first 3',
+  );
   assert.equal(edited('{myapp="a"}', "stream"), '{myapp="a", app="a"}');
-  assert.equal(edited('rate({b="c"}[1m])', "json"), 'rate({b="c"} | json | logfmt | app="a" [1m])');
+  assert.equal(
+    edited('rate({b="c"}[1m])', "text"),
+    'rate({b="c"} | json | logfmt | drop __noise__ | app="a" [1m])',
+  );
 });
 
 test("withLevels() filters lines both with and without a detected_level label", async () => {

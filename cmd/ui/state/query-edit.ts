@@ -9,6 +9,7 @@
 
 import { quote } from "../../../core/lib/go/quote.ts";
 import { escapeRegex } from "../../../core/lib/text/escape-regex.ts";
+import { LOGFMT_STAGE } from "../../../core/logql/search/field-stages.ts";
 import { lex } from "../../../core/logql/syntax/lexer.ts";
 import {
   END,
@@ -84,9 +85,9 @@ export function withParser(
   const isReserved = RESERVED.has(name.toLowerCase());
   const label = isReserved ? `${name}_` : name;
   // Add both parsers: other lines may have the field in the other format.
-  for (const parser of ["json", "logfmt"]) {
-    if (!hasStage(pipeline, parser)) query = withStage(query, `| ${parser}`);
-  }
+  const stages = printStagesOnFinalLine(pipeline);
+  if (!/\| json(?! \w)/.test(stages)) query = withStage(query, "| json");
+  if (!stages.includes(LOGFMT_STAGE)) query = withStage(query, LOGFMT_STAGE);
   return {
     query: isReserved ? withStage(query, `| label_format ${label}="{{.${name}}}"`) : query,
     label,
@@ -203,15 +204,14 @@ function withMatcher(
   return before + comma + filter + query.slice(endOffset);
 }
 
-function hasStage({ tokens, closeBrace, end }: Pipeline, stage: string): boolean {
-  // A parser with a field list, such as `| json a="x"`, does not count, because it extracts only
-  // those fields.
+/** Prints the stages, without their strings, after the last one that changes the line or removes fields. */
+function printStagesOnFinalLine({ tokens, closeBrace, end }: Pipeline): string {
   return tokens
     .slice(closeBrace, end)
-    .some(
-      (token, index, stageTokens) =>
-        tokenName(token) === stage && stageTokens[index + 1]?.kind !== IDENTIFIER,
-    );
+    .map((token) => (token.kind === IDENTIFIER ? token.text : tokenName(token)))
+    .join(" ")
+    .split(/\| (?:line_format|unpack|keep|drop(?! _))/)
+    .at(-1)!;
 }
 
 function appendToPipeline(query: string, { tokens, end }: Pipeline, text: string): string {

@@ -85,6 +85,11 @@ function formatLevelFilter(levels: readonly Level[]): string {
   return (isExclusion ? "-" : "") + (named.length > 1 ? `(${alternatives})` : alternatives);
 }
 
+/** Formats the term for a value that is not part of a longer one. */
+export function formatWholeValue(value: string): string {
+  return `*=${/^\w[\w.-]*$/.test(value) ? value : quotePhrase(value)}`;
+}
+
 /**
  * Formats text as a term that matches it literally. An ID stays unquoted, to match metadata too.
  */

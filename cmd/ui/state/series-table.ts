@@ -1,15 +1,13 @@
 /**
  * Prepares the result of a metric query for display. Charts need a table with one row per timestamp
- * and one column per series, whereas the server omits missing points. This file builds that table,
- * and the log query that shows the lines behind a point.
+ * and one column per series, whereas the server omits missing points.
  */
 
 import { parsePromDuration } from "../../../core/lib/go/duration.ts";
-import { quote } from "../../../core/lib/go/quote.ts";
 import { lex } from "../../../core/logql/syntax/lexer.ts";
-import { RANGE, TOKEN_NAMES } from "../../../core/logql/syntax/tokens.ts";
+import { RANGE } from "../../../core/logql/syntax/tokens.ts";
 import type { LabelMap } from "./line.ts";
-import { extractLogQuery, formatSelector, withStage } from "./query-edit.ts";
+import { formatSelector } from "./query-edit.ts";
 import type { Series } from "./search.ts";
 import { secondsToNs, type TimeBounds } from "./time-range.ts";
 
@@ -47,6 +45,7 @@ export function buildSeriesTable(
   const firstTime =
     anchor - step * Math.ceil((anchor - Number(start) / 1e9 - ROUNDING_SLACK_SECONDS) / step);
   const length = Math.ceil((Number(end) / 1e9 - firstTime - ROUNDING_SLACK_SECONDS) / step) + 1;
+  const getName = createSeriesNamer(series.map(({ metric }) => metric));
   const columns = series.map(({ metric, values: points }) => {
     const values = Array<number | null>(length).fill(null);
     const numbers = points.map(([, text]) => Number(text.replace("Inf", "Infinity")));
@@ -60,11 +59,27 @@ export function buildSeriesTable(
       last: numbers.at(-1)!,
       sum: numbers.reduce((a, b) => a + b, 0),
     };
-    return { name: formatSelector(metric), labels: metric, values, ...aggregates };
+    return { name: getName(metric), labels: metric, values, ...aggregates };
   });
   return {
     times: Array.from({ length }, (_, index) => firstTime + index * step),
     columns: columns.sort((a, b) => b.max - a.max),
+  };
+}
+
+/** A name has only the labels that tell the series apart, since a legend has little room. */
+function createSeriesNamer(all: readonly LabelMap[]): (labels: LabelMap) => string {
+  const isShared = ([name, value]: [string, string]) =>
+    all.length > 1 && all.every((labels) => labels[name] === value);
+  const shared = new Set(
+    Object.entries(all[0] ?? {})
+      .filter(isShared)
+      .map(([name]) => name),
+  );
+  return (labels) => {
+    const own = Object.entries(labels).filter(([name]) => !shared.has(name));
+    if (own.length > 0) return formatSelector(Object.fromEntries(own));
+    return all.length > 1 ? "(none)" : "total";
   };
 }
 
@@ -77,32 +92,4 @@ export function isSummable(query: string, step: number): boolean {
     ranges.length === 1 &&
     parsePromDuration(ranges[0]!.text) === secondsToNs(step)
   );
-}
-
-/**
- * Builds the log query and time range that return the lines behind one point of a metric series.
- * Only the metric query's first selector is used.
- */
-export function buildLogQueryForPoint(
-  query: string,
-  labels: LabelMap,
-  seconds: number,
-): (TimeBounds & { query: string }) | undefined {
-  const { tokens } = lex(query);
-  const rangeIndex = tokens.findIndex(({ kind }) => kind === RANGE);
-  const logQuery = extractLogQuery(query);
-  if (logQuery === undefined || rangeIndex < 0) return undefined;
-  const hasOffset = TOKEN_NAMES[tokens[rangeIndex + 1]!.kind] === "offset";
-  try {
-    const offset = hasOffset ? parsePromDuration(tokens[rangeIndex + 2]!.text) : 0n;
-    // A metric window is (start, end], whereas a log search is [start, end).
-    const end = secondsToNs(seconds) + 1n - offset;
-    const narrowed = Object.entries(labels).reduce(
-      (text, [name, value]) => withStage(text, `| ${name}=${quote(value)}`),
-      logQuery,
-    );
-    return { query: narrowed, start: end - parsePromDuration(tokens[rangeIndex]!.text), end };
-  } catch {
-    return undefined;
-  }
 }

@@ -3,6 +3,7 @@
  * usually not among those lines, so the surroundings of one example of a pattern are fetched.
  */
 import { nameJoinedTrace, type TraceName } from "../../../core/analysis/patterns/trace-name.ts";
+import { isStackFrame } from "../../../core/lib/log-format/stack-trace.ts";
 import { fetchLines } from "./fetch-lines.ts";
 import { foldTraces, getSourceLabels } from "./fold-traces.ts";
 import type { Line } from "./line.ts";
@@ -14,8 +15,18 @@ export interface ExampleTrace extends TraceName {
   readonly isException: boolean;
 }
 
-const SECOND_NS = 1_000_000_000n;
+/** The lines of a trace are written at once, but a shipper may stamp them with a pause. */
+const MARGIN_NS = 5_000_000_000n;
+const TRACE_WORD = /Error|Exception|^(?:panic|fatal error|Traceback|Caused by|goroutine |thread ')/;
+/** JSON and logfmt keep a trace in a field. */
+const STRUCTURED = /^(\{|\w+=)/;
 const LINES_PER_SIDE = 300;
+
+export function mayBeInTrace({ text }: Line): boolean {
+  return (
+    !STRUCTURED.test(text) && !text.includes("\n") && (TRACE_WORD.test(text) || isStackFrame(text))
+  );
+}
 
 export async function fetchTraceAround(
   example: Line,
@@ -24,13 +35,12 @@ export async function fetchTraceAround(
   const joined = nameJoinedTrace(example.text);
   if (joined) return { ...joined, line: example, isException: true };
   const labels = getSourceLabels(example.labels.stream);
-  // JSON and logfmt keep a trace in a field.
-  if (/^(\{|\w+=)/.test(example.text) || Object.keys(labels).length === 0) return undefined;
+  if (STRUCTURED.test(example.text) || Object.keys(labels).length === 0) return undefined;
   const time = BigInt(example.time);
   const request = { query: formatSelector(labels), limit: LINES_PER_SIDE };
   const [before, after] = await Promise.all([
-    fetchLines({ ...request, start: time - SECOND_NS, end: time, direction: "backward" }, signal),
-    fetchLines({ ...request, start: time, end: time + SECOND_NS, direction: "forward" }, signal),
+    fetchLines({ ...request, start: time - MARGIN_NS, end: time, direction: "backward" }, signal),
+    fetchLines({ ...request, start: time, end: time + MARGIN_NS, direction: "forward" }, signal),
   ]);
   const line = foldTraces([...before.reverse(), ...after], true).find(({ parts }) =>
     parts?.some((part) => part.time === example.time && part.text === example.text),
@@ -41,26 +51,13 @@ export async function fetchTraceAround(
 
 /** Keeps the row of each trace's exception, or else its first row, and drops those of its other lines. */
 export function keepOneRowPerTrace<
-  Row extends { readonly pattern: string; readonly trace?: ExampleTrace | undefined },
+  Row extends { readonly regex: string; readonly trace?: ExampleTrace | undefined },
 >(rows: readonly Row[]): Row[] {
   const traces = rows.flatMap(({ trace }) => trace ?? []);
   const parts = traces.flatMap(({ line }) => line.parts ?? []);
-  return rows.filter(({ pattern, trace }) => {
-    if (trace === undefined) return !parts.some(({ text }) => matchesPattern(pattern, text));
+  return rows.filter(({ regex, trace }) => {
+    if (trace === undefined) return !parts.some(({ text }) => new RegExp(regex).test(text));
     const same = traces.filter(({ key }) => key === trace.key);
     return same.some(({ isException }) => isException) ? trace.isException : trace === same[0];
   });
-}
-
-/** As in a detected pattern, a wildcard stands for one word. */
-function matchesPattern(pattern: string, text: string): boolean {
-  const [first = "", ...literals] = pattern.split("<_>");
-  if (!text.startsWith(first)) return false;
-  let offset = first.length;
-  for (const literal of literals) {
-    const start = literal === "" ? text.length : text.indexOf(literal, offset);
-    if (start < 0 || text.slice(offset, start).includes(" ")) return false;
-    offset = start + literal.length;
-  }
-  return offset === text.length;
 }

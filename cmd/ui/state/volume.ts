@@ -10,7 +10,7 @@ import { type Level, parseLevel } from "../text/level.ts";
 import { errorMessage, fetchData } from "./api.ts";
 import { fetchCounts } from "./counts.ts";
 import { fetchLabelNames } from "./label-names.ts";
-import { extractFields, type Field } from "./line-fields.ts";
+import type { Field } from "./line-fields.ts";
 import { extractSelector, withParser } from "./query-edit.ts";
 import {
   activeSearch,
@@ -84,7 +84,7 @@ export function resolveField(name: string): Omit<Field, "value"> {
   // The first line answers this while the label names are still loading.
   const isLabel =
     streamLabels.value.includes(name) || Object.hasOwn(lines.value[0]?.labels.stream ?? {}, name);
-  return { name, origin: isLabel ? "stream" : "json-or-logfmt" };
+  return { name, origin: isLabel ? "stream" : "text" };
 }
 
 export async function loadStreamLabels(): Promise<void> {
@@ -127,6 +127,9 @@ export async function loadVolume({ ignoreCost = false } = {}): Promise<void> {
   };
   // Fast path: every line is loaded.
   if (!isTruncated.value) {
+    // The parsers are too large for the first load. They have arrived with the list.
+    const { extractFields } = await import("./line-fields.ts");
+    if (signal.aborted) return;
     for (const line of lines.value) {
       const group = by && extractFields(line).find(({ name }) => name === by)?.value;
       addToBar(BigInt(line.time), line.level, group ?? "", 1);

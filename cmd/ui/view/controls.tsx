@@ -2,7 +2,7 @@
 
 import type { Signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { addFieldFilter } from "../state/actions.ts";
+import { addFilter } from "../state/actions.ts";
 import type { Field } from "../state/line-fields.ts";
 import { notice } from "../state/notice.ts";
 import { warnings } from "../state/search.ts";
@@ -42,7 +42,7 @@ export function FilterButton({ field, exclude = false }: { field: Field; exclude
     <Button
       icon={exclude ? "equalNot" : "equal"}
       name={name}
-      onClick={() => addFieldFilter(field, { exclude })}
+      onClick={() => addFilter({ kind: "field", field }, { exclude })}
     />
   );
 }
@@ -54,7 +54,7 @@ export function FilterButton({ field, exclude = false }: { field: Field; exclude
 export function LegendFilterButton({ field }: { field: Field }) {
   const name = `Only lines with ${field.name} ${abbreviate(field.value, 40)}`;
   return (
-    <Button className="link" name={name} onClick={() => addFieldFilter(field)}>
+    <Button className="link" name={name} onClick={() => addFilter({ kind: "field", field })}>
       only
     </Button>
   );

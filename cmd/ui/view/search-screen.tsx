@@ -13,7 +13,6 @@ import {
   searchPhase,
   stopSearch,
 } from "../state/search.ts";
-import { selectedText } from "../state/selected-text.ts";
 import { nowNs, resolveRange } from "../state/time-range.ts";
 import { view } from "../state/view.ts";
 import { selectedBars, volume } from "../state/volume.ts";
@@ -89,7 +88,7 @@ function refresh(): void {
   const isReading =
     expandedLines.value.size > 0 ||
     selectedBars.value ||
-    selectedText.value ||
+    document.querySelector(".selection") ||
     document.getElementById("lines")?.scrollTop;
   const isDone =
     ["ready", "failed"].includes(searchPhase.value) && volume.value?.state !== "counting";

@@ -34,7 +34,7 @@ export interface Comparison {
 export interface OnsetSearch {
   /** To be grouped together with the sample, which shows the patterns that are not new. */
   readonly lines: readonly SampledLine[];
-  listNew(groups: readonly EventGroup<SampledLine>[]): Promise<PatternOutlier[]>;
+  listNew(groups: readonly EventGroup<SampledLine>[]): Promise<Omit<PatternOutlier, "regex">[]>;
 }
 
 export function isCompared(line: SampledLine): line is ComparedLine {

@@ -4,8 +4,7 @@
  */
 import { printLabels } from "../../lib/labels/labels.ts";
 import { groupBy } from "../../model/maps.ts";
-import type { PatternOutlier } from "../../ports/analysis.ts";
-import type { EventGroup } from "../patterns/group-events.ts";
+import { type EventGroup, toStoredPattern } from "../patterns/group-events.ts";
 import { type Interval, type LineSet, type SampledLine, sum } from "../sampling/line-set.ts";
 import { countSides, isCompared, type OnsetSearch } from "./comparison.ts";
 import type { Timeline } from "./significance.ts";
@@ -42,12 +41,9 @@ export async function searchOnset(
     lines: await lineSet.sampleFirstLines({ ...window, stride }),
     async listNew(groups) {
       const candidates = nominate(groups, window);
-      const counts = await lineSet.countPatterns(
-        candidates.map(({ pattern }) => pattern),
-        buckets,
-      );
+      const counts = await lineSet.countPatterns(candidates.map(toStoredPattern), buckets);
       return candidates
-        .flatMap(({ events, earliest: { timeMs, stream }, ...name }, index): PatternOutlier[] => {
+        .flatMap(({ events, earliest: { timeMs, stream }, ...name }, index) => {
           const lines = sum(counts[index]!, from, end);
           // A message that goes on afterwards may come from a periodic job.
           if (sum(counts[index]!, 0, from) > 0 || sum(counts[index]!, end) >= lines / 2) return [];
@@ -55,7 +51,7 @@ export async function searchOnset(
           return [{ ...name, ...countSides(events.filter(isCompared)), onset }];
         })
         .slice(0, MAX_ROWS)
-        .sort((a, b) => a.onset!.timeMs - b.onset!.timeMs);
+        .sort((a, b) => a.onset.timeMs - b.onset.timeMs);
     },
   };
 }

@@ -9,7 +9,7 @@
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import type { FieldValue, Outliers, PatternOutlier, SideCounts } from "../../ports/analysis.ts";
-import { type EventGroup, groupEvents } from "../patterns/group-events.ts";
+import { createRegexBuilder, type EventGroup, groupEvents } from "../patterns/group-events.ts";
 import type { SampledLine } from "../sampling/line-set.ts";
 import {
   type ComparedLine,
@@ -99,7 +99,13 @@ async function rankPatterns(
     isConfirmed[index] ? [row] : [],
   );
   const others = groups.filter(({ pattern }) => !frequent.some((row) => row.pattern === pattern));
-  return [...frequent, ...((await comparison.onset?.listNew(others)) ?? [])];
+  const buildRegex = createRegexBuilder(groups);
+  return [...frequent, ...((await comparison.onset?.listNew(others)) ?? [])].map((row) => {
+    const group = groups.find(
+      ({ pattern, frame }) => pattern === row.pattern && frame === row.frame,
+    );
+    return { ...row, regex: buildRegex(group!) };
+  });
 }
 
 function rankSignificant<Row extends TestResult>(rows: readonly Row[]) {

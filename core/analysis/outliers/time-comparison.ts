@@ -6,6 +6,7 @@ import { lineLevel } from "../../lib/log-format/line-level.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { LEVEL_LABELS } from "../../model/line-level.ts";
 import type { FieldValue } from "../../ports/analysis.ts";
+import { toStoredPattern } from "../patterns/group-events.ts";
 import { type Interval, type LineSet, lengthMs, sum } from "../sampling/line-set.ts";
 import {
   type ComparedLine,
@@ -140,10 +141,7 @@ export async function compareTimes(
     async confirmPatterns(groups) {
       if (samplingDispersion === 1) return groups.map(() => true);
       // The blocks that were not read may have the pattern's earlier bursts.
-      const counts = await lineSet.countPatterns(
-        groups.map(({ pattern }) => pattern),
-        buckets,
-      );
+      const counts = await lineSet.countPatterns(groups.map(toStoredPattern), buckets);
       return groups.map(
         ({ events }, index) =>
           testLines(events, counts[index]!, exactTimeline, 0).significance >= SIGNIFICANT,

@@ -25,6 +25,8 @@ export interface LineRange {
 const MAX_MESSAGE_LINES = 10;
 /** A trace is printed at once. The margin is for timestamps in whole seconds. */
 const MAX_PAUSE_MS = 1000;
+/** A frame belongs to a trace even if the program or its shipper stalled. */
+const MAX_FRAME_PAUSE_MS = 5000;
 const MAX_PATH_LENGTH = 200;
 const BARE_EXCEPTION = /^(?:(?:Caused by: )?[\w.$]*(?:Error|Exception)(?:: |$)|Traceback \()/;
 const SPACE = 0x20;
@@ -86,7 +88,9 @@ export class TraceLocator {
       const later = Math.max(edge, edge + step);
       if (later === 0 || later === lines.count || Math.abs(edge - row) >= MAX_TRACE_LINES) break;
       if (startsRecord(lines, later)) break;
-      if (Math.abs(lines.getTimeMs(later) - lines.getTimeMs(later - 1)) > MAX_PAUSE_MS) break;
+      const isNextToFrame = mayBeFrame(lines, later) || mayBeFrame(lines, later - 1);
+      const pauseMs = Math.abs(lines.getTimeMs(later) - lines.getTimeMs(later - 1));
+      if (pauseMs > (isNextToFrame ? MAX_FRAME_PAUSE_MS : MAX_PAUSE_MS)) break;
     }
     return { edge, farthestFrame };
   }

@@ -10,6 +10,7 @@ import { escapeRegex } from "../../lib/text/escape-regex.ts";
 import { isWordCharacter, NON_WORD } from "../../lib/text/word-characters.ts";
 import { DETECTED_LEVEL, LEVEL_NAMES, LEVELS } from "../../model/levels.ts";
 import { ANY_METADATA } from "../../model/matcher.ts";
+import { extractedName } from "../stages/name-table.ts";
 import { sanitizeName } from "../stages/sanitize.ts";
 import { isNonAsciiName } from "./field-stages.ts";
 import { isValidLogql } from "./input.ts";
@@ -63,6 +64,8 @@ export interface Schema {
   /** The labels that every selected stream has. */
   readonly streamLabels: ReadonlySet<string>;
   readonly hasMetadata: boolean;
+  /** The stream labels that hide a field of the same name, which is the one that the search means. */
+  readonly hiddenFields?: ReadonlySet<string>;
 }
 
 /**
@@ -85,6 +88,8 @@ const STATUS_CLASS = /^[1-5][\dx]x$/i;
 /** In text, `name=value` ends at a space, at punctuation, or at the end of a sentence. */
 const VALUE_DELIMITER = String.raw`[\s,;&|)\]}>"'\\\x1b]`;
 const VALUE_END = `[.:]?(?:$|${VALUE_DELIMITER})`;
+/** Skips to a place that is neither in a quoted string nor in the value of a pair. */
+const OUTSIDE_FIELDS = String.raw`^(?:(?:[^"]|"(?:[^"\\]|\\.)*")*[\s,;])?[^\s="]*`;
 
 /** A level includes the rarer ones that the web UI's histogram counts with it. */
 const LEVEL_GROUPS: Readonly<Record<string, readonly string[]>> = {
@@ -93,9 +98,9 @@ const LEVEL_GROUPS: Readonly<Record<string, readonly string[]>> = {
 };
 
 /**
- * Converts a search to a condition. Set `isExcluded` if the caller will negate the result: it then
- * matches the same lines, but is arranged so that the index can evaluate its negation. Throws
- * BadRequest for a comparison with a value that has no order.
+ * Converts a search to a condition. Set `isExcluded` if the caller will negate the result: it is then
+ * arranged so that the index can evaluate its negation, and `name=value` does not match text within
+ * another field. Throws BadRequest for a comparison with a value that has no order.
  */
 export function toCondition(search: Search, schema: Schema, isExcluded = false): Condition {
   switch (search.kind) {
@@ -122,11 +127,33 @@ function negate(condition: Condition): Condition {
 }
 
 function fromText(term: TextTerm, { hasMetadata }: Schema): Condition {
-  const inText = toTextCondition(term);
-  if (!hasMetadata || term.isQuoted || !ID.test(term.value)) return inText;
+  const inText = term.isWhole ? toWholeValue(term.value) : toTextCondition(term);
+  if (!hasMetadata || !(term.isWhole || (!term.isQuoted && ID.test(term.value)))) return inText;
   // An unquoted ID also matches a metadata value of any name, such as a trace ID.
   const inMetadata = labelCondition("metadata", ANY_METADATA, "=", quote(term.value));
   return or(inText, inMetadata);
+}
+
+/**
+ * A letter or digit continues a value, and so does a dot between digits. A hyphen continues only a
+ * value that has one, so that a trace ID is found in a `traceparent` header.
+ */
+function toWholeValue(value: string): TextCondition {
+  const listJoiners = (edge: string) =>
+    (/\d/.test(edge) ? "." : "") + (value.includes("-") ? "-" : "");
+  const [first = "", last = ""] = [value[0], value.at(-1)];
+  const boundary = (edge: string, order: (sign: string, neighbour: string) => string) => [
+    NON_WORD.replace(/\]$/, `${listJoiners(edge)}]`),
+    ...Array.from(listJoiners(edge), (sign) =>
+      order(escapeRegex(sign), sign === "." ? "\\D" : "\\W"),
+    ),
+  ];
+  const starts = boundary(first, (sign, neighbour) => `(?:^|${neighbour})${sign}`);
+  const ends = boundary(last, (sign, neighbour) => `${sign}(?:$|${neighbour})`);
+  const escapes = String.raw`\x1b\[[\d;]*m|\\[nt]|\\u00[0-7][\da-fA-F]`;
+  const start = isWordCharacter(first) ? `(?:^|${starts.join("|")}|${escapes})` : "";
+  const end = isWordCharacter(last) ? `(?:$|${ends.join("|")})` : "";
+  return textCondition(start + anySpelling(value) + end);
 }
 
 function toTextCondition(term: Pick<TextTerm, "value" | "isQuoted">): TextCondition {
@@ -221,14 +248,14 @@ function levelRange(operator: OrderOperator, level: string): string[] {
 
 function fromComparison(
   comparison: Comparison,
-  { streamLabels }: Schema,
+  { streamLabels, hiddenFields }: Schema,
   isExcluded: boolean,
 ): Condition {
   const { operator, value } = comparison;
   const name = isNonAsciiName(comparison.name) ? comparison.name : sanitizeName(comparison.name);
   if (operator !== "=" && operator !== "=~") return fromOrderComparison(name, comparison);
 
-  const kind = streamLabels.has(name) ? "stream" : "field";
+  const kind = streamLabels.has(name) && !hiddenFields?.has(name) ? "stream" : "field";
   // `name=*` means that the label is present.
   if (operator === "=" && value === "*" && !comparison.isQuoted)
     return negate(labelCondition(kind, name, "=", '""'));
@@ -240,6 +267,7 @@ function fromComparison(
     : // An empty regex would match every value of a field, but not of a stream label.
       labelCondition(kind, name, value === "" ? "=" : operator, quote(value));
   if (kind === "stream" || value === "") return inLabel;
+  if (hiddenFields?.has(name)) return or(inLabel, { ...inLabel, name: extractedName(name) });
   const condition = operator === "=" ? orAssignment(inLabel, comparison, isExcluded) : inLabel;
   if (name !== "level") return condition;
   // A comparison such as `level=~warn|info` also tests the detected level.
@@ -254,17 +282,19 @@ function orAssignment(inField: LabelCondition, comparison: Comparison, isExclude
   const { name } = comparison;
   const parts = toValueRegexes(comparison, escapeRegex);
   const spelt = toValueRegexes(comparison, anySpelling);
-  const assignment = String.raw`${anySpelling(name)}=\\*["']?${spelt.join("\\S*")}`;
+  const value = spelt.join("\\S*");
+  const assignment = String.raw`${anySpelling(name)}=(?:\\*["']${value}\\*["']|${value}${VALUE_END})`;
   const array = String.raw`${anySpelling(name.split(".").at(-1)!)}":\s*\[`;
   const member = String.raw`(?:[^\]]*,)?[\s\\"]*${spelt.join('[^"]*')}[\s\\"]*[,\]]`;
-  const inText = textCondition(`${nameStart(name)}${assignment}${VALUE_END}|[".]${array}${member}`);
+  const start = (isExcluded ? OUTSIDE_FIELDS : "") + nameStart(name);
+  const inText = textCondition(`${start}${assignment}|[".]${array}${member}`);
   // The text counts only if the field is missing or has the value as a whole word. With `id=70`,
   // the field decides that the line has no `id=7`, and the index then needs no text.
   const missingOrSimilar = quote(
     String.raw`(?s)((.*\W)?${parts.join(".*")}[.:]?(${VALUE_DELIMITER}.*)?)?`,
   );
   const mayMatch = labelCondition("field", inField.name, "=~", missingOrSimilar);
-  // The two forms are equivalent. Each ends up with a test of the field alone that every line must
+  // The two forms are equivalent, apart from `start`. Each ends up with a test of the field alone that every line must
   // pass, which index segments can evaluate.
   return isExcluded ? or(inField, and(mayMatch, inText)) : and(mayMatch, or(inField, inText));
 }

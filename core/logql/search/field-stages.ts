@@ -1,6 +1,10 @@
-/** Extracts the fields that `| json | logfmt` miss: those of access logs, and non-ASCII names. */
+/** The stages that extract the fields of a line, also those of access logs and with non-ASCII names. */
 import { quote } from "../../lib/go/quote.ts";
 import { escapeRegex } from "../../lib/text/escape-regex.ts";
+import { NOISE_LABEL } from "../syntax/ast-stages.ts";
+
+/** Follows `| json`, and reads the lines that are not JSON. */
+export const LOGFMT_STAGE = `| logfmt | drop ${NOISE_LABEL}`;
 
 /** The date and a request such as `"-"`. The month is the only word that such a line must have. */
 const ANY_REQUEST = String.raw`(?:Jan/|Feb/|Mar/|Apr/|Jun/|May/|Jul/|Aug/|Sep/|Oct/|Nov/|Dec/)[\d: +-]+\] "+[^"]*"+`;
@@ -49,4 +53,9 @@ export function printNamedField(name: string, label: string) {
     `| label_format ${label}="{{or .${labels.join(" .")}}}"`,
   ];
   return { stages, labels };
+}
+
+/** Uses backticks where they avoid doubled backslashes. */
+export function quoteRegex(regex: string): string {
+  return regex.includes("\\") && !/[`\p{C}]/u.test(regex) ? `\`${regex}\`` : quote(regex);
 }

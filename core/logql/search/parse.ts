@@ -3,7 +3,7 @@
  *
  *     search       = alternatives { ["AND"] alternatives }
  *     alternatives = operand { "OR" operand }
- *     operand      = ("-" | "NOT") operand | "(" search ")" | comparison | phrase | word
+ *     operand      = ("-" | "NOT") operand | "(" search ")" | comparison | ["*="] (phrase | word)
  *     comparison   = name (operator | ":") (phrase | word)
  *
  * The parser is written by hand because the web UI loads it with its first screen.
@@ -30,6 +30,8 @@ interface Value {
 
 export interface TextTerm extends Value {
   readonly kind: "text";
+  /** Set for `*=value`, which does not match a part of a longer value. */
+  readonly isWhole?: true;
   /** The term as the user wrote it. */
   readonly typed: string;
 }
@@ -69,6 +71,7 @@ const NAME_AND_COLON = new RegExp(
   String.raw`${NAME}:(?:([<>]=?)(?=-?\.?\d)|(?="(?:[^"\\]|\\.)*")|(?!//|[\s:\\()"|&!]|$))`,
   "uy",
 );
+const ANY_NAME = /\*=(?=[^\s)])/y;
 const GROUP_OF_VALUES = /([\w.@-]+):\([^\s()]+ (?:OR|or) /y;
 /** Operators of LogQL and of other search languages, which are unlikely to be meant as text. */
 const FOREIGN_OPERATOR = /^(?:&&|\|[|=~>]?|![=~])$/;
@@ -152,6 +155,8 @@ class Parser {
       return group.kind === "or" ? { ...group, isExplicit: true } : group;
     }
     if (++this.#termCount > MAX_TERMS) throw this.#error(`more than ${MAX_TERMS} terms`);
+    const anyName = this.#consume(ANY_NAME);
+    if (anyName) return { kind: "text", isWhole: true, ...this.#parseTermEnd(anyName.index) };
     return (
       this.#parseComparison() ??
       this.#parseColonComparison() ?? { kind: "text", ...this.#parseTermEnd(this.#position) }

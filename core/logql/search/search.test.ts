@@ -36,7 +36,8 @@ interface Sample {
 
 interface GeneratedSearch {
   readonly text: string;
-  readonly matches: (sample: Sample) => boolean;
+  /** `isExcluded` is set under an odd number of negations. */
+  readonly matches: (sample: Sample, isExcluded: boolean) => boolean;
 }
 
 /** A storage layout with all entries flushed to small blocks that have index segments. */
@@ -99,7 +100,12 @@ function generateTerm(random: Random): GeneratedSearch {
     ["app:web", ({ app }) => app === "web"],
     ["level:warn", ({ level }) => level === "warn"],
     [`${name}=*`, ({ fields }) => name in fields],
-    ["tries=1", ({ line }) => line.includes("tries=1)")],
+    // An exclusion does not look inside the field `message`.
+    [
+      "tries=1",
+      ({ line }, isExcluded) =>
+        line.includes("tries=1)") && !(isExcluded && line.includes("message")),
+    ],
     ["user=an*", ({ fields }) => fields["user"]?.startsWith("an") === true],
     ["user=~(ann|bob)", ({ fields }) => fields["user"] === "ann" || fields["user"] === "bob"],
     ["status >= 500", ({ fields }) => Number(fields["status"]) >= 500],
@@ -124,14 +130,14 @@ function generateSearch(random: Random, depth: number): GeneratedSearch {
   // A second hyphen would be read as text, as in `--force`.
   const not = left.text.startsWith("-") ? "NOT " : random.pick(["-", "NOT "]);
   return random.pick<GeneratedSearch>([
-    { text: not + left.text, matches: (sample) => !left.matches(sample) },
+    { text: not + left.text, matches: (sample, isExcluded) => !left.matches(sample, !isExcluded) },
     {
       text: `(${left.text} OR ${right.text})`,
-      matches: (sample) => left.matches(sample) || right.matches(sample),
+      matches: (...input) => left.matches(...input) || right.matches(...input),
     },
     {
       text: `(${left.text}${random.pick([" ", " AND "])}${right.text})`,
-      matches: (sample) => left.matches(sample) && right.matches(sample),
+      matches: (...input) => left.matches(...input) && right.matches(...input),
     },
   ]);
 }
@@ -174,7 +180,7 @@ test("generated searches find and count the same lines as a direct evaluation", 
     // The result must be the same whether or not `app` is known to be a stream label.
     const isStreamLabel = async (name: string) => name === "app" && random.chance(0.5);
     const query = await translateSearch(splitInput(text), { isStreamLabel });
-    const expected = samples.filter(matches).map(({ line }) => line);
+    const expected = samples.filter((sample) => matches(sample, false)).map(({ line }) => line);
     const querier = random.pick(queriers);
     assert.deepEqual((await findLines(querier, query)).lines, expected.sort(), `${text}\n${query}`);
     assert.equal(await countLines(querier, query), expected.length, `${text}\n${query}`);

@@ -8,6 +8,7 @@ import { translateSearch } from "./translate.ts";
 export async function translateForStreams(
   input: SearchInput,
   listLabelNames: (matchers: readonly Matcher[]) => Promise<readonly string[]>,
+  hasLines?: (query: string) => Promise<boolean>,
 ): Promise<string> {
   // A name counts as a stream label only if every selected stream has it. The second request looks
   // for streams that lack it.
@@ -16,5 +17,7 @@ export async function translateForStreams(
     if (!(await listLabelNames(matchers)).includes(name)) return false;
     return (await listLabelNames([...matchers, { name, op: "=", value: "" }])).length === 0;
   };
-  return await translateSearch(input, { isStreamLabel });
+  const hasStreams = async (selector: string) =>
+    (await listLabelNames(parseLogQuery(selector).matchers)).length > 0;
+  return await translateSearch(input, { isStreamLabel, hasStreams, ...(hasLines && { hasLines }) });
 }

@@ -10,6 +10,7 @@ import { quote } from "../../lib/go/quote.ts";
 import { DETECTED_LEVEL, LEVEL_NAMES } from "../../model/levels.ts";
 import { DETECT_LEVEL_STAGE } from "../../model/line-level.ts";
 import { ALL_STREAMS } from "../../model/matcher.ts";
+import { extractedName } from "../stages/name-table.ts";
 import { sanitizeName } from "../stages/sanitize.ts";
 import { lex } from "../syntax/lexer.ts";
 import { IDENTIFIER, RESERVED } from "../syntax/tokens.ts";
@@ -20,15 +21,24 @@ import {
   type TextCondition,
   toCondition,
 } from "./conditions.ts";
-import { ACCESS_LOG_PATTERNS, isNonAsciiName, printNamedField } from "./field-stages.ts";
+import {
+  ACCESS_LOG_PATTERNS,
+  isNonAsciiName,
+  LOGFMT_STAGE,
+  printNamedField,
+  quoteRegex,
+} from "./field-stages.ts";
 import type { SearchInput } from "./input.ts";
-import { listTerms, parseSearch, type Search } from "./parse.ts";
+import { type Comparison, listTerms, parseSearch, type Search } from "./parse.ts";
 import { TEXT_MATCH_PREFIX } from "./text-conditions.ts";
 
 /** Describes the logs that are searched. */
 export interface SearchSource {
   /** Whether every selected stream has this label. A comparison with it then selects streams. */
   readonly isStreamLabel?: (name: string) => Promise<boolean>;
+  /** With these two, a search finds a field that a stream label of the same name hides. */
+  readonly hasStreams?: (selector: string) => Promise<boolean>;
+  readonly hasLines?: (query: string) => Promise<boolean>;
   /** False for files, whose lines have no structured metadata in which to look for IDs. */
   readonly hasMetadata?: boolean;
 }
@@ -43,8 +53,19 @@ export async function translateSearch(
   input: SearchInput,
   source: SearchSource = {},
 ): Promise<string> {
-  const streamLabels = await findStreamLabels(parseSearch(input.words), source);
-  return compileSearch(input, { streamLabels, hasMetadata: source.hasMetadata ?? true });
+  const search = parseSearch(input.words);
+  const streamLabels = await findStreamLabels(search, source);
+  const hiddenFields = new Set<string>();
+  for (const term of listTerms(search)) {
+    if (term.kind !== "comparison" || !streamLabels.has(sanitizeName(term.name))) continue;
+    if (await meansHiddenField(term, input.logql, source))
+      hiddenFields.add(sanitizeName(term.name));
+  }
+  return compileSearch(input, {
+    streamLabels,
+    hiddenFields,
+    hasMetadata: source.hasMetadata ?? true,
+  });
 }
 
 /** Returns the input's LogQL with the search added to it. Throws BadRequest for an invalid search. */
@@ -75,6 +96,22 @@ async function findStreamLabels(search: Search, source: SearchSource): Promise<S
   return streamLabels;
 }
 
+/** Whether no stream has the value in its label, but a line has it in a field of the same name. */
+async function meansHiddenField(
+  term: Comparison,
+  logql: string,
+  { hasStreams, hasLines }: SearchSource,
+): Promise<boolean> {
+  const name = sanitizeName(term.name);
+  const schema = { streamLabels: new Set([name]), hasMetadata: false };
+  const condition = toCondition(term, schema);
+  if (condition.kind !== "stream" || term.value === "" || !hasStreams || !hasLines) return false;
+  const selector = logql.slice(0, findSelectorEnd(logql) + 1);
+  if (await hasStreams(addMatcher(selector, condition))) return false;
+  const filter = printComparison(condition, extractedName(name));
+  return await hasLines(`${selector} | json ${LOGFMT_STAGE} | ${filter}`);
+}
+
 function isKeyword(name: string): boolean {
   return RESERVED.has(name.toLowerCase());
 }
@@ -102,11 +139,6 @@ function printLineFilter(alternatives: readonly TextCondition[]): string[] {
   return [`${sign}~ ${regexes.map(quoteRegex).join(" or ")}`];
 }
 
-/** Uses backticks where they avoid doubled backslashes. */
-function quoteRegex(regex: string): string {
-  return regex.includes("\\") && !/[`\p{C}]/u.test(regex) ? `\`${regex}\`` : quote(regex);
-}
-
 function printComparison(condition: LabelCondition, label = condition.name): string {
   const { operator, operand, isNegated } = condition;
   return label + (isNegated ? NEGATED_OPERATORS[operator] : operator) + operand;
@@ -120,8 +152,12 @@ function addMatcher(query: string, condition: LabelCondition): string {
   // brace.
   if (isSufficient && query.startsWith(ALL_STREAMS))
     return `{${matcher}}${query.slice(ALL_STREAMS.length)}`;
-  const { offset } = lex(query).tokens.find((token) => query[token.offset] === "}")!;
+  const offset = findSelectorEnd(query);
   return `${query.slice(0, offset)}, ${matcher}${query.slice(offset)}`;
+}
+
+function findSelectorEnd(query: string): number {
+  return lex(query).tokens.find((token) => query[token.offset] === "}")!.offset;
 }
 
 function appendStages(query: string, stages: readonly string[]): string {
@@ -190,7 +226,7 @@ class LabelStages {
     const stages = [...this.#storedLevelFilters];
     if (this.#needsLevel) stages.push(DETECT_LEVEL_STAGE);
     if (this.#needsParsers)
-      stages.push("| json | logfmt", ...this.#namedFieldStages, printDrop(ERROR_LABELS));
+      stages.push("| json", LOGFMT_STAGE, ...this.#namedFieldStages, printDrop(ERROR_LABELS));
     stages.push(...this.#renames);
     // A value that is not a number passes a numeric filter, but with an error.
     if (this.#quantityFilters.length > 0) stages.push(...this.#quantityFilters, '| __error__=""');

@@ -111,6 +111,7 @@ export class JsonStage implements RowStage {
   run(row: Row): boolean {
     row.load();
     this.#labels = row.labels;
+    row.labels.isJson = false;
     const outcome = this.#walk(row.text, row.start, row.end);
     // The error codes, -1 to -6, are all greater than DONE and DROPPED.
     const hasFailed = outcome > DONE;
@@ -121,6 +122,10 @@ export class JsonStage implements RowStage {
   #walk(text: Uint8Array, start: number, lineEnd: number): number {
     let offset = skipSpace(text, start, lineEnd);
     if (offset >= lineEnd || text[offset] !== OPEN_OBJECT) return BAD_OBJECT;
+    // A truncated object counts as JSON, but text such as `{main} user=ann` does not.
+    const first = skipSpace(text, offset + 1, lineEnd);
+    this.#labels.isJson =
+      first < lineEnd && (text[first] === QUOTE || text[first] === CLOSE_OBJECT);
     this.#depth = 0;
     this.#enter(this.#root, NOT_AN_ARRAY, lineEnd);
     offset++;

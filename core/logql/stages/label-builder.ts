@@ -46,6 +46,8 @@ export class LabelBuilder extends AddedLabels {
   error = "";
   /** The value of `__error_details__`, or "". */
   details = "";
+  /** Whether the last `json` stage found an object. Undefined if only the line's text can tell. */
+  isJson: boolean | undefined = false;
   /** The early filters of the running parser. */
   earlyFilters: EarlyFilters = [];
 
@@ -88,6 +90,7 @@ export class LabelBuilder extends AddedLabels {
     this.#base = base;
     this.error = "";
     this.details = "";
+    this.isJson = false;
   }
 
   get(id: number): string | undefined {

@@ -4,7 +4,8 @@
  */
 
 import { RAW_SANITIZED } from "./added-labels.ts";
-import { decodeText, sanitizeText } from "./decode-text.ts";
+import { decodeText, encodeInto, sanitizeText } from "./decode-text.ts";
+import { withoutEscapes } from "./decolorize.ts";
 import { type Key, KeyTable, newKeyBudget } from "./key-cache.ts";
 import { LogfmtScanner } from "./logfmt-scan.ts";
 import type { NameTable } from "./name-table.ts";
@@ -15,11 +16,15 @@ import { sanitizeName } from "./sanitize.ts";
 
 export const LOGFMT_ERROR = "LogfmtParserErr";
 
+const ESC = 0x1b;
+const EQUALS = 0x3d;
+
 export interface LogfmtOptions {
   /** Stops at the first error and reports it. Otherwise invalid pairs are skipped. */
   readonly strict: boolean;
   /** Keys without a value become empty labels instead of being skipped. */
   readonly keepEmpty: boolean;
+  readonly dropsNoise?: boolean;
 }
 
 export class LogfmtStage implements RowStage {
@@ -42,18 +47,49 @@ export class LogfmtStage implements RowStage {
   }
 
   run(row: Row): boolean {
-    row.load();
     const { labels } = row;
+    const { dropsNoise = false } = this.#options;
+    if (dropsNoise && labels.isJson) return true;
+    row.load();
     const scanner = this.#scanner;
     scanner.start(row.text, row.start, row.end);
     this.#keys.restart();
     while (scanner.next()) {
+      if (dropsNoise && this.#isColoured(row)) return this.#runWithoutColours(row);
       if (scanner.error === undefined && !this.#processPair(row)) return false;
       if (scanner.error !== undefined && this.#options.strict) {
         labels.fail(LOGFMT_ERROR, scanner.error);
         return true;
       }
       if (labels.isComplete) return true;
+    }
+    return true;
+  }
+
+  /** Whether a colour code precedes the current pair's key or value. */
+  #isColoured({ text, start, end }: Row): boolean {
+    const { keyStart, keyEnd } = this.#scanner;
+    if (keyEnd === end || text[keyEnd] !== EQUALS) return false;
+    if (keyEnd + 1 < end && text[keyEnd + 1] === ESC) return true;
+    if (keyStart === start || text[keyStart - 1] !== ESC) return false;
+    return mayBeColouredKey(decodeLogfmtKey(text.subarray(keyStart, keyEnd)).name);
+  }
+
+  /** Reads the line again. The pairs before the colour code keep their values. */
+  #runWithoutColours(row: Row): boolean {
+    const decode = (from: number, to: number) => decodeText(row.text, from, to);
+    const line = withoutEscapes(row.text, row.start, row.end, decode) ?? row.line;
+    const text = new Uint8Array(3 * line.length);
+    const scanner = this.#scanner;
+    scanner.start(text, 0, encodeInto(line, text));
+    this.#keys.restart();
+    while (!row.labels.isComplete && scanner.next()) {
+      const { keyStart, keyEnd, valueStart, valueEnd, escaped } = scanner;
+      if (scanner.error !== undefined || valueStart === valueEnd) continue;
+      const key = this.#keys.find(text, keyStart, keyEnd);
+      if (!key.isNeeded) continue;
+      const value = escaped ? scanner.unescape() : decodeText(text, valueStart, valueEnd);
+      if (value !== undefined && !row.labels.extractText(key.id, sanitizeText(value))) return false;
     }
     return true;
   }
@@ -104,4 +140,9 @@ export class LogfmtStage implements RowStage {
 export function decodeLogfmtKey(bytes: Uint8Array): { name: string; isInvalid: boolean } {
   const text = decodeText(bytes, 0, bytes.length);
   return { name: sanitizeName(text), isInvalid: text.includes("\ufffd") };
+}
+
+/** The scanner takes ESC for a space, so the rest of a colour code, such as `[36m`, starts the key. */
+export function mayBeColouredKey(name: string): boolean {
+  return /^_[\d_]*[mK]/.test(name);
 }

@@ -35,6 +35,8 @@ export type ParserStage =
       readonly kind: "logfmt";
       readonly strict: boolean;
       readonly keepEmpty: boolean;
+      /** An extension, written with NOISE_LABEL: ignores colour codes, and lines that `json` has read. */
+      readonly dropsNoise?: true;
       readonly extractions: readonly Extraction[];
     }
   | { readonly kind: "regexp"; readonly pattern: string }
@@ -121,3 +123,9 @@ export type ExtensionStage =
       readonly by: readonly { readonly name: string; readonly descending: boolean }[];
     }
   | { readonly kind: "first" | "last"; readonly count: number };
+
+/**
+ * `| logfmt | drop __noise__` is one stage. A flag would read better, but Loki and servers that have not
+ * been upgraded yet would reject the query, whereas they run this spelling as a plain `logfmt`.
+ */
+export const NOISE_LABEL = "__noise__";

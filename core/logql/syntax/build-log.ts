@@ -4,13 +4,14 @@
  * has the matched alternative as its only child, with a name such as `pipe_json`.
  */
 import type { LogExpr } from "./ast.ts";
-import type {
-  Extraction,
-  LabelFormat,
-  LineFilterOp,
-  LineFilterStage,
-  NamesStage,
-  Stage,
+import {
+  type Extraction,
+  type LabelFormat,
+  type LineFilterOp,
+  type LineFilterStage,
+  type NamesStage,
+  NOISE_LABEL,
+  type Stage,
 } from "./ast-stages.ts";
 import { buildFilter, buildMatcher, buildSelector } from "./build-filter.ts";
 import {
@@ -31,12 +32,23 @@ export function buildLog(log: ParseNode): LogExpr {
 }
 
 export function buildStages(stages: ParseNode): Stage[] {
-  return getChildren(stages).flatMap((stage) => {
+  const built = getChildren(stages).flatMap((stage): Stage[] => {
     const alternative = getChild(stage, 0);
     return getRule(alternative) === "stage_pipe"
       ? [buildPipe(getChild(getChild(alternative, 1), 0))]
       : buildLineFilters(alternative);
   });
+  return built.flatMap((stage, index): Stage[] => {
+    if (isNoiseDrop(built[index - 1], stage)) return [];
+    const dropsNoise = stage.kind === "logfmt" && isNoiseDrop(stage, built[index + 1]);
+    return [dropsNoise ? { ...stage, dropsNoise } : stage];
+  });
+}
+
+function isNoiseDrop(parser: Stage | undefined, next: Stage | undefined): boolean {
+  if (parser?.kind !== "logfmt" || next?.kind !== "drop" || next.names.length !== 1) return false;
+  const isPlain = parser.extractions.length === 0 && !parser.strict && !parser.keepEmpty;
+  return isPlain && next.names[0]!.name === NOISE_LABEL && next.names[0]!.matcher === undefined;
 }
 
 /** As in Loki, `!= "a" or "b"` becomes two filters: neither string may occur. */

@@ -19,7 +19,14 @@ import type {
   Unwrap,
   VectorAggregation,
 } from "./ast.ts";
-import type { Extraction, LabelFilter, LabelFormat, LineFilterStage, Stage } from "./ast-stages.ts";
+import {
+  type Extraction,
+  type LabelFilter,
+  type LabelFormat,
+  type LineFilterStage,
+  NOISE_LABEL,
+  type Stage,
+} from "./ast-stages.ts";
 import { readBytes } from "./literals.ts";
 
 export function printExpr(expr: Expr): string {
@@ -61,6 +68,7 @@ export function printStage(stage: Stage): string {
     case "json":
       return `| json${stage.arrays === true ? " --arrays" : ""}${printExtractions(stage.extractions)}`;
     case "logfmt": {
+      if (stage.dropsNoise) return `| logfmt | drop ${NOISE_LABEL}`;
       const flags = `${stage.strict ? " --strict" : ""}${stage.keepEmpty ? " --keep-empty" : ""}`;
       return `| logfmt${flags}${printExtractions(stage.extractions)}`;
     }

@@ -17,6 +17,7 @@ const COMPARISONS_PER_BYTE = 16;
 const MEMBER_KEYS = KEYS_END;
 export const SCANNERS_END = MEMBER_KEYS + MEMBER_BYTES * MAX_MEMBERS + 1024;
 
+const ESC = 0x1b;
 const SPACE = 0x20;
 const QUOTE = 0x22;
 const EQUALS = 0x3d;
@@ -60,6 +61,8 @@ export function scanLogfmt(start: i32, end: i32, caller: i32, readsBareKeys: boo
         if ((valueEnd & IS_IRREGULAR) != 0) outcome = LOOSE;
       } else {
         at = tokenEnd(value, end);
+        // A search reads such a line without its colour codes, which only the stage can do.
+        if (at == value && at < end && byteAt(at) == ESC) return IRREGULAR;
         if (at == end || byteAt(at) <= SPACE) valueEnd = at;
       }
     }

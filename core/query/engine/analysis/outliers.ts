@@ -28,7 +28,7 @@ import { type AnalysisContext, sampleLines } from "./sample-lines.ts";
 
 const PARSERS: readonly Stage[] = [
   { kind: "json", extractions: [] },
-  { kind: "logfmt", strict: false, keepEmpty: false, extractions: [] },
+  { kind: "logfmt", strict: false, keepEmpty: false, extractions: [], dropsNoise: true },
 ];
 
 export async function analyzeOutliers(

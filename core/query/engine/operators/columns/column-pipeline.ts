@@ -613,6 +613,8 @@ function printPlan(plan: ShapePlan | undefined, maxColumn = Infinity): string {
   if (plan === undefined) return "";
   if (plan.isDropped) return "dropped";
   let text = `${plan.isLoose ? "loose" : "exact"} ${plan.isUnordered}`;
+  if (plan.isObject) text += " object";
+  if (plan.isColoured) text += " coloured";
   for (const { id, column } of plan.fields) text += ` ${id}=${Math.min(column, maxColumn)}`;
   return plan.error === undefined ? text : `${text}:${plan.error}`;
 }

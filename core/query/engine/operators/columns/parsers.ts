@@ -13,6 +13,7 @@ import { ERROR } from "../../../../logql/stages/error-labels.ts";
 import { MAX_DEPTH } from "../../../../logql/stages/json.ts";
 import { JSON_ERROR, JSON_ERROR_DETAILS } from "../../../../logql/stages/json-scan.ts";
 import type { LabelBuilder } from "../../../../logql/stages/label-builder.ts";
+import { mayBeColouredKey } from "../../../../logql/stages/logfmt.ts";
 import type { NameTable } from "../../../../logql/stages/name-table.ts";
 import { type ParserHints, wantsName } from "../../../../logql/stages/parser-hints.ts";
 import {
@@ -53,6 +54,10 @@ export interface ShapePlan {
   /** The labels to set: the ID of each label name, and the column that holds its value. */
   readonly fields: readonly { readonly id: number; readonly column: number }[];
   readonly error?: string | undefined;
+  /** Set for the plan of `json` on a line that starts with a brace. */
+  readonly isObject?: boolean;
+  /** Set if a logfmt key may start with a colour code. */
+  readonly isColoured?: boolean;
   /** True if the logfmt line may also contain keys without values, or syntax errors. */
   readonly isLoose?: boolean;
   /** Set if the lines have the fields in any order. */
@@ -278,9 +283,16 @@ function createJsonParser(
       if (isUsedLabel(name, context))
         used.push({ id: context.names.id(name), column: field.column });
     }
-    return withOrder({ fields: used, error }, isUnordered, context);
+    return withOrder({ fields: used, error, isObject: true }, isUnordered, context);
   };
-  return { plan, apply: createLabelSetter(stage, context) };
+  const setLabels = createLabelSetter(stage, context);
+  return {
+    plan,
+    apply(shape, labels, row) {
+      labels.isJson = shape.isObject ? shape.error === undefined || undefined : false;
+      return setLabels(shape, labels, row);
+    },
+  };
 }
 
 /** Implements `| json label="path"`. */
@@ -346,15 +358,33 @@ function createLogfmtParser(stage: LogfmtStage, context: ParserContext): ColumnP
   return {
     plan({ fields, isLoose, isUnordered }) {
       if (isLoose && (stage.strict || stage.keepEmpty)) return undefined;
-      return withOrder({ fields: listUsedFields(fields, context) }, isUnordered, context);
+      const plan = { fields: listUsedFields(fields, context) };
+      if (!stage.dropsNoise) return withOrder(plan, isUnordered, context);
+      const isColoured = fields.some(({ name }) => mayBeColouredKey(name));
+      // Only an empty value makes it matter, and fewer distinct plans give fewer groups of rows.
+      const mayHaveColours = isLoose && plan.fields.length > 0;
+      return withOrder({ ...plan, isColoured, isLoose: mayHaveColours }, isUnordered, context);
     },
     apply(plan, labels, row) {
+      if (stage.dropsNoise) {
+        if (labels.isJson) return true;
+        if (plan.isColoured || (plan.isLoose && hasEmptyValue(plan, row))) return undefined;
+        if (labels.isJson === undefined && countFields(plan, row) > 0) return undefined;
+      }
       // If all required labels are already set, the text parser stops after one token. The shape
       // does not say which token that is, so the text is needed.
       if (labels.isComplete && countFields(plan, row) > 0) return undefined;
       return setLabels(plan, labels, row);
     },
   };
+}
+
+/** In older index segments, a value that starts with a colour code looks empty. */
+function hasEmptyValue({ fields }: ShapePlan, row: FieldReader): boolean {
+  return fields.some(({ column }) => {
+    const code = row.readCode(column);
+    return code !== ABSENT && code !== UNKNOWN && row.readField(column) === "";
+  });
 }
 
 /** Implements `| logfmt label="key"`. */

@@ -10,7 +10,7 @@ import {
   type KeySelector,
 } from "../../../../lib/bytes/field-scanner.ts";
 import { unescapeText } from "../../../../logql/stages/json-unescape.ts";
-import { decodeLogfmtKey } from "../../../../logql/stages/logfmt.ts";
+import { decodeLogfmtKey, mayBeColouredKey } from "../../../../logql/stages/logfmt.ts";
 import type { PathStep } from "../../../../logql/stages/path-parser.ts";
 import { nestedLabelName, sanitizeName } from "../../../../logql/stages/sanitize.ts";
 import { ENTRY_KEY } from "../../../../logql/stages/unpack.ts";
@@ -20,7 +20,7 @@ import { ENTRY_COLUMN } from "../columns/parsers.ts";
 /** The parsers that use the scanners, with the options that change their columns. */
 export type FieldFormat =
   | { readonly kind: "json"; readonly entersArrays: boolean }
-  | { readonly kind: "logfmt"; readonly keepsEmpty: boolean }
+  | { readonly kind: "logfmt"; readonly keepsEmpty: boolean; readonly rejectsColours?: true }
   | { readonly kind: "json-paths" | "logfmt-keys" | "unpack" };
 
 /** With more names than this that no query has asked for, they are no longer tracked. */
@@ -58,7 +58,8 @@ export class ColumnSelector implements KeySelector {
     if (format.kind === "logfmt" || format.kind === "logfmt-keys") {
       const { name, isInvalid } = decodeLogfmtKey(key as Uint8Array);
       const skipsEmpty = format.kind === "logfmt" && !format.keepsEmpty;
-      return isInvalid
+      const isColoured = "rejectsColours" in format && mayBeColouredKey(name);
+      return isInvalid || isColoured
         ? ACTION.reject
         : this.#report(name, skipsEmpty ? ACTION.reportStrings : ACTION.reportAll);
     }

@@ -36,6 +36,7 @@ export function getLineFormat(stage: ParserStage): LineFormat {
     case "unpack":
       return { kind: "unpack" };
     case "logfmt":
+      if (stage.dropsNoise) return { kind: "logfmt", keepsEmpty: false, rejectsColours: true };
       return takesAnyKey(stage)
         ? { kind: "logfmt", keepsEmpty: stage.keepEmpty }
         : { kind: "logfmt-keys" };
