@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { compileSearch } from "../../core/logql/search/translate.ts";
-import { withSyntaxHint } from "../cli/query/syntax-hints.ts";
+import { withLogcliSyntaxHint, withSyntaxHint } from "../cli/query/syntax-hints.ts";
 import { explainEmptyResult } from "./empty-result.ts";
 import { queryInputFiles } from "./files/file-query.ts";
 import { openFiles } from "./files/input-files.ts";
@@ -87,21 +87,21 @@ test("the syntax hint follows the error line, with columns relative to the typed
   const error = await runQuery({ ...USER_QUERY, text: "| jsn" }).catch((error) => error);
   assert.equal(
     (withSyntaxHint(error, "| jsn") as Error).message,
-    "parse error at line 1, col 6: syntax error: unexpected $end\n  | jsn\n    ^^^ did you mean json?",
+    "did you mean json?\n  | jsn\n    ^^^\nparse error at line 1, col 6: syntax error: unexpected $end",
   );
-  // In a multiline error from a server, the hint goes directly below the parse error.
+  // For logcli, in a multiline error from a server, the hint goes directly below the parse error.
   const remote = new Error(
     "server: parse error at line 1, col 3: x (400)\nQuery failed: no attempts left",
   );
   assert.equal(
-    (withSyntaxHint(remote, "{a") as Error).message,
+    (withLogcliSyntaxHint(remote, "{a") as Error).message,
     "server: parse error at line 1, col 3: x (400)\n  {a\n    ^ a } is missing\nQuery failed: no attempts left",
   );
   // Given several queries, the hint shows the one that fails to parse.
   const second = withSyntaxHint(new Error("parse error at line 1, col 2: x"), '{a="b"}', "{a");
   assert.equal(
     (second as Error).message,
-    "parse error at line 1, col 2: x\n  {a\n    ^ a } is missing",
+    "a } is missing\n  {a\n    ^\nparse error at line 1, col 2: x",
   );
   const other = new Error("no connection");
   assert.equal(withSyntaxHint(other, "{a"), other);

@@ -7,6 +7,8 @@ import "./cases/investigation.ts";
 import "./cases/triage.ts";
 import "./cases/queries.ts";
 import "./cases/saved-searches.ts";
+import "./cases/exact-filters.ts";
+import "./cases/one-state.ts";
 import "./cases/logql.ts";
 import "./cases/alerts.ts";
 import "./cases/line-list.ts";

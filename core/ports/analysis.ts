@@ -43,6 +43,8 @@ export interface FieldValue {
 export interface FieldOutlier extends FieldValue, SideCounts {
   /** Other values that occur in nearly the same lines. */
   readonly correlated: readonly FieldValue[];
+  /** Set if the value explains a spike of errors or warnings: the fraction of them that have it, in the sample. */
+  readonly errorShares?: SideCounts;
 }
 
 export interface PatternOutlier extends SideCounts {

@@ -8,7 +8,7 @@ import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import { parseFlags, rejectExtraArgs } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
 import { OUTPUT_ARG } from "../query/query-flags.ts";
-import { withSyntaxHint } from "../query/syntax-hints.ts";
+import { withLogcliSyntaxHint } from "../query/syntax-hints.ts";
 
 /** The command contacts no server, but accepts logcli's global flags. */
 const args: ArgsDef = { output: OUTPUT_ARG, ...CLIENT_ARGS, ...GLOBAL_ARGS };
@@ -40,6 +40,6 @@ function formatQuery(query: string, output: string | undefined): string {
     return output === "jsonl" ? JSON.stringify({ query: text }) : text;
   } catch (error) {
     const reason = error instanceof Error ? error.message : error;
-    throw withSyntaxHint(new Error(`unable to format logql: ${reason}`), query);
+    throw withLogcliSyntaxHint(new Error(`unable to format logql: ${reason}`), query);
   }
 }

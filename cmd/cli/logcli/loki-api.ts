@@ -30,7 +30,7 @@ import {
   STRICT_ARG,
   TIME_RANGE_ARGS,
 } from "../query/query-flags.ts";
-import { withSyntaxHint } from "../query/syntax-hints.ts";
+import { withLogcliSyntaxHint } from "../query/syntax-hints.ts";
 
 export interface LokiApi {
   /** Returns the parsed JSON body. An error response throws with its message. */
@@ -85,7 +85,7 @@ export async function openApi(flags: Flags): Promise<LokiApi> {
       return body;
     } catch (error) {
       const queries = ["query", "match", "match[]"].flatMap((name) => params.getAll(name));
-      throw withSyntaxHint(error, ...queries);
+      throw withLogcliSyntaxHint(error, ...queries);
     }
   };
   return {

@@ -7,12 +7,23 @@ const DEFAULT_COLUMNS = 100;
 const MAX_COLUMNS = 160;
 const INDENT = "  ";
 
-/**
- * Inserts the query line, carets and a hint into a parse error's message. Other errors are
- * unchanged.
- */
+/** Puts the fix first, then the query with carets, and then the error. Other errors are unchanged. */
 export function withSyntaxHint(error: unknown, ...queries: readonly string[]): unknown {
-  if (!(error instanceof Error) || !error.message.includes("parse error")) return error;
+  return addHint(error, queries, { leadsWithFix: true });
+}
+
+/** Scripts know logcli's first line, so the query and the fix follow it. */
+export function withLogcliSyntaxHint(error: unknown, ...queries: readonly string[]): unknown {
+  return addHint(error, queries, { leadsWithFix: false });
+}
+
+function addHint(
+  error: unknown,
+  queries: readonly string[],
+  { leadsWithFix }: { leadsWithFix: boolean },
+): unknown {
+  const known = leadsWithFix ? /parse error|pipeline error/ : /parse error/;
+  if (!(error instanceof Error) || !known.test(error.message)) return error;
   const { message } = error;
   const found = queries
     .map((query) => ({ query, advice: findUnquotedValue(query) ?? getQueryAdvice(query, message) }))
@@ -22,6 +33,10 @@ export function withSyntaxHint(error: unknown, ...queries: readonly string[]): u
   const terminalColumns = process.stderr.columns ?? DEFAULT_COLUMNS;
   const columns = Math.max(MIN_COLUMNS, Math.min(terminalColumns, MAX_COLUMNS)) - INDENT.length;
   const [line, carets] = lineWithCarets(query, advice, columns);
+  if (leadsWithFix && advice.fix !== undefined) {
+    error.message = [advice.fix, INDENT + line, INDENT + carets, message.trimEnd()].join("\n");
+    return error;
+  }
   const hint = advice.fix === undefined ? [] : [advice.fix];
   const hintFitsBesideCarets = carets.length + 1 + (advice.fix?.length ?? 0) <= columns;
   const annotationLines = hintFitsBesideCarets ? [[carets, ...hint].join(" ")] : [carets, ...hint];

@@ -498,5 +498,7 @@ function formatOutlierRow(outlier: FieldOutlier, totals: SideCounts): string {
   const values = [outlier, ...outlier.correlated].map(
     ({ name, value }) => `${name}=${JSON.stringify(value)}`,
   );
+  const { errorShares } = outlier;
+  if (errorShares) values.push(`(in ${Math.round(100 * errorShares.lines)}% of the failures)`);
   return `${formatShare("lines")}${formatShare("baselineLines")}  ${values.join(" ")}`;
 }

@@ -33,7 +33,9 @@ uiTest(
     await open('{app="odd"}');
     await user.waitForText("hue", ".text .ansi-red");
     await user.pressKeys(KEYS.nextLine, "Enter");
-    await user.waitForText("a⟪U+D800⟫b", ".field");
+    await user.waitForText("a⟪U+D800⟫b", ".text");
+    // A field has the value that a filter sees, and the parser gives none for a lone surrogate.
+    await user.waitForText("half", ".field");
     const links = await page
       .locator("#lines a")
       .evaluateAll((all: HTMLAnchorElement[]) => all.map(({ href, rel }) => `${href} ${rel}`));

@@ -81,15 +81,23 @@ mouseAndKeyboardTest(
     await user.waitForText("error 306");
     await user.selectMinutes(35, 45);
     await user.activate("What is different here?");
-    // The top row shows that errors are common in the selection and almost absent elsewhere.
-    await user.waitForText(/^level error\d+%(0|<1)%/, "dialog tbody tr:first-child");
+    // The top row says where the errors are. Their level only repeats why the time was selected.
+    await user.waitForText(
+      /^app (payments|checkout).*50% of the failures here/,
+      "dialog tbody tr:first-child",
+    );
+    assert.equal(await page.locator("dialog tr", { hasText: /^level/ }).count(), 0);
     await user.waitForText("pay.example: timeout after 3s", "dialog");
     await user.waitForText(/^new .*payment failed.*order=<_>/, "dialog tr");
     if (!user.byKeyboard) await savePicture(page, "outliers", "dialog");
     if (!user.byKeyboard) await checkAccessibility(page, "difference");
-    await user.activate("Only lines with level error");
-    // Half of the error lines are JSON and half are logfmt; the filter must match both.
-    await user.waitForText(/^204 lines/, ".result-bar");
+    // A row opens the lines that it counted, which are those of the selected time.
+    const counted = await page
+      .locator("dialog tbody td[data-label=here]")
+      .first()
+      .getAttribute("title");
+    await user.activate(page.locator("dialog tbody .entry").first());
+    await user.waitForText(new RegExp(`^${counted}`), ".result-bar");
   },
 );
 

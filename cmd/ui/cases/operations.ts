@@ -157,7 +157,7 @@ uiTest(
 );
 
 uiTest(
-  "the sidebar shows the pattern ingester's patterns",
+  "the sidebar's patterns are those of the result, also with a pattern ingester",
   async ({ user }) => {
     const server = await startUiServer("auth_enabled: false\npattern_ingester: {enabled: true}");
     try {
@@ -171,7 +171,7 @@ uiTest(
       await user.visit(server.url);
       await user.activate("Search");
       await user.activate("Patterns");
-      await user.waitForText(/paid by card <_>.*recently ingested lines/, ".side");
+      await user.waitForText(/paid by card <_>.*1 pattern in 60 lines/, ".side");
       await user.leave();
     } finally {
       await server.stop();

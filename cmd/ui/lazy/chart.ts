@@ -14,7 +14,7 @@ export interface ChartOptions {
   readonly series: readonly Values[];
   readonly chartType: ChartType;
   readonly zone: string;
-  /** Names of theme colours, assigned to the series cyclically. */
+  /** The CSS colour of each series. */
   readonly colours: readonly string[];
   /** The index into `times` that a click selects and a vertical line marks. */
   readonly selectedIndex?: Signal<number>;
@@ -41,10 +41,11 @@ export function drawChart(container: HTMLElement, options: ChartOptions): () => 
     options;
   const { threshold, shaded = [], formatValue = COMPACT_FORMAT.format } = options;
   // A canvas cannot use CSS variables, so each redraw resolves them through the container.
-  const themeColour = (name: string) => () => {
-    container.style.color = `var(--${name})`;
+  const resolveColour = (colour: string) => () => {
+    container.style.color = colour;
     return getComputedStyle(container).color;
   };
+  const themeColour = (name: string) => resolveColour(`var(--${name})`);
   const axis = {
     stroke: themeColour("muted"),
     font: `12px ${getComputedStyle(container).fontFamily}`,
@@ -53,7 +54,7 @@ export function drawChart(container: HTMLElement, options: ChartOptions): () => 
   };
   const size = () => ({ width: container.clientWidth, height: container.clientHeight });
   const styles = series.map((_, index): uPlot.Series => {
-    const stroke = themeColour(colours[index % colours.length]!);
+    const stroke = resolveColour(colours[index]!);
     if (chartType === "Line") return { stroke, width: 1.5, points: { filter: findIsolatedPoints } };
     return {
       fill: stroke,

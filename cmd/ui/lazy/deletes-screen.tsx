@@ -4,6 +4,7 @@
  */
 
 import { useSignal } from "@preact/signals";
+import { useEffect, useRef } from "preact/hooks";
 import { ALL_LABEL } from "../../../core/model/matcher.ts";
 import { searchInput, toLogQl } from "../state/actions.ts";
 import { copyToClipboard } from "../state/clipboard.ts";
@@ -29,6 +30,7 @@ import { Dialog } from "./dialog.tsx";
 const STATUS_NAMES: Readonly<Record<string, string>> = { processed: "done", received: "final" };
 
 const PREVIEW_DEBOUNCE_MS = 400;
+const REFRESH_MS = 10_000;
 
 export function DeletesScreen() {
   if (session.value?.selectors)
@@ -66,8 +68,18 @@ function Deletes() {
   const refreshCount = useSignal(0);
   const errorText = useSignal("");
   const result = useAsync(listDeletes, [refreshCount.value]);
+  useEffect(() => {
+    const timer = setInterval(() => document.hidden || refreshCount.value++, REFRESH_MS);
+    return () => clearInterval(timer);
+  }, []);
+  // A second click must not report that the request no longer exists.
+  const undoneIds = useRef(new Set<string>()).current;
   const undo = async (request: DeleteRequest) => {
-    await reportOutcome(undoDelete(request), "delete cancelled; the lines are restored", errorText);
+    if (undoneIds.has(request.request_id)) return;
+    undoneIds.add(request.request_id);
+    const message = "delete cancelled; the lines are restored";
+    if (!(await reportOutcome(undoDelete(request), message, errorText)))
+      undoneIds.delete(request.request_id);
     refreshCount.value++;
   };
   const close = () => {

@@ -131,14 +131,26 @@ function formatShare(share: number): string {
   return share > 0 && share < 0.01 ? `${(100 * share).toPrecision(1)}%` : formatPercent(share);
 }
 
-function toFieldRow({ name, value, isStreamLabel, correlated, ...counts }: FieldOutlier): Row {
+function toFieldRow({
+  name,
+  value,
+  isStreamLabel,
+  correlated,
+  errorShares,
+  ...counts
+}: FieldOutlier): Row {
+  const others = correlated.map((other) => `${other.name}=${other.value}`).join(", ");
   return {
     ...counts,
     prefix: name,
     text: value,
-    note: correlated
-      .map((other, index) => `${index === 0 ? "with " : ""}${other.name}=${other.value}`)
-      .join(", "),
+    note: [
+      errorShares &&
+        `in ${formatShare(errorShares.lines)} of the failures here, ${formatShare(errorShares.baselineLines)} elsewhere`,
+      others && `with ${others}`,
+    ]
+      .filter(Boolean)
+      .join(" · "),
     filter: { kind: "field", field: { name, value, origin: isStreamLabel ? "stream" : "text" } },
   };
 }

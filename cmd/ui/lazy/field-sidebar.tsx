@@ -21,7 +21,7 @@ import { findProseFields } from "../state/prose-fields.ts";
 import { buildCountQuery, withAnyValue, withParser } from "../state/query-edit.ts";
 import { activeSearch, isLive, isTruncated, lineSample, lines } from "../state/search.ts";
 import { mayRunUnconfirmed } from "../state/session.ts";
-import { updateView } from "../state/view.ts";
+import { updateView, view } from "../state/view.ts";
 import { MAX_AUTO_COUNT_BYTES, streamLabels } from "../state/volume.ts";
 import { abbreviate } from "../text/escape.ts";
 import { formatBytes, formatCount, pluralize } from "../text/format-number.ts";
@@ -76,6 +76,11 @@ const activeTab = signal<"Fields" | "Patterns">("Fields");
 /** The fields that the user has expanded or collapsed. This persists across searches. */
 const expanded = signal<ReadonlyMap<string, boolean>>(new Map());
 
+const nameFilter = signal("");
+/** The ticked values of each field. They outlast a refresh, but not a change of the query. */
+const checkedValues = signal<ReadonlyMap<string, readonly string[]>>(new Map());
+computed(() => view.value.query).subscribe(() => (checkedValues.value = new Map()));
+
 export function FieldSidebar() {
   return (
     <section class={`side ${activeTab.value}`} aria-label="Fields and patterns">
@@ -85,10 +90,9 @@ export function FieldSidebar() {
   );
 }
 
-/** The searchable list of fields. It is remounted for each search, which resets its state. */
+/** The searchable list of fields. It is remounted for each search. */
 function FieldList() {
   const request = activeSearch.peek()!;
-  const nameFilter = useSignal("");
   const limit = useSignal(FIELDS_SHOWN);
   const listsAll = useSignal(
     !countsLocally.value && mayRunUnconfirmed(request.cost, MAX_AUTO_LIST_BYTES),
@@ -115,15 +119,16 @@ function FieldList() {
     fieldsByName.set(name, { name, origin: "stream" });
   for (const { name, origin, count } of fields.value)
     fieldsByName.set(name, { name, origin, ...(countsLocally.value && { count }) });
+  const isParsedByQuery = (name: string) => fieldsByName.get(name)?.origin === "parsed";
   for (const { name, sources, lines } of counted?.fields ?? [])
     fieldsByName.set(name, {
       name,
       count: lines,
       // A field counts as a stream label only if "stream" is its sole source.
-      origin: String(sources) === "stream" ? "stream" : "text",
+      origin: String(sources) === "stream" ? "stream" : isParsedByQuery(name) ? "parsed" : "text",
     });
   const shown = [...fieldsByName.values()].filter(({ name }) =>
-    name.toLowerCase().includes(nameFilter.value),
+    name.toLowerCase().includes(nameFilter.value.trim().toLowerCase()),
   );
   const defaultOpen = countsLocally.value || mayRunUnconfirmed(request.cost, MAX_AUTO_COUNT_BYTES);
   return (
@@ -132,9 +137,8 @@ function FieldList() {
         type="search"
         placeholder="Filter fields"
         aria-label="Filter fields"
-        onInput={({ currentTarget }) =>
-          (nameFilter.value = currentTarget.value.trim().toLowerCase())
-        }
+        value={nameFilter.value}
+        onInput={({ currentTarget }) => (nameFilter.value = currentTarget.value)}
       />
       {shown.slice(0, limit.value).map((field, index) => (
         <FieldItem key={field.name} field={field} defaultOpen={index === 0 && defaultOpen} />
@@ -211,7 +215,9 @@ function chartStatistics(field: NumericField): void {
 function FieldValues({ field }: { field: ListedField }) {
   const { name, origin } = field;
   const limit = useSignal(VALUES_SHOWN);
-  const checked = useSignal<readonly string[]>([]);
+  const checked = checkedValues.value.get(name) ?? [];
+  const setChecked = (values: readonly string[]) =>
+    (checkedValues.value = new Map(checkedValues.value).set(name, values));
   const { value: topValues, errorText } = useAsync(
     (signal) => fetchTopValues(field, limit.value, signal),
     [limit.value, origin === "stream", lineSample.value],
@@ -255,11 +261,13 @@ function FieldValues({ field }: { field: ListedField }) {
           <input
             type="checkbox"
             aria-label={`Select ${name} ${abbreviate(value, 40)}`}
-            checked={checked.value.includes(value)}
+            checked={checked.includes(value)}
             onChange={({ currentTarget }) =>
-              (checked.value = currentTarget.checked
-                ? [...checked.value, value]
-                : checked.value.filter((item) => item !== value))
+              setChecked(
+                currentTarget.checked
+                  ? [...checked, value]
+                  : checked.filter((item) => item !== value),
+              )
             }
           />
           <button
@@ -276,12 +284,12 @@ function FieldValues({ field }: { field: ListedField }) {
         </li>
       ))}
       <li class="row">
-        {checked.value.length > 0 && (
+        {checked.length > 0 && (
           <Button
             className="main"
-            onClick={() => addFilter({ kind: "values", field, values: checked.value })}
+            onClick={() => addFilter({ kind: "values", field, values: checked })}
           >
-            Apply filter ({checked.value.length})
+            Apply filter ({checked.length})
           </Button>
         )}
         {hiddenCount > 0 &&

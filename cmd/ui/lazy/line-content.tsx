@@ -9,6 +9,7 @@ import {
   layoutLine,
   stripTimestamp,
 } from "../../../core/analysis/logfile/line-layout.ts";
+import { COLOUR_CODES } from "../../../core/analysis/patterns/pattern-regex.ts";
 import { nameJoinedTrace } from "../../../core/analysis/patterns/trace-name.ts";
 import type { Line } from "../state/line.ts";
 import { MAX_PARSED_LENGTH } from "../state/line-fields.ts";
@@ -110,7 +111,8 @@ function countLines(text: string): number {
 function renderFields(fields: LineLayout["fields"], maxLength: number) {
   const pieces = [];
   let remaining = maxLength;
-  for (const [name, value] of fields) {
+  for (const [name, colouredValue] of fields) {
+    const value = colouredValue.replace(COLOUR_CODES, "");
     if (remaining <= 0) return [...pieces, "…"];
     const shown = value.length > remaining ? `${truncate(value, remaining)}…` : value;
     pieces.push(

@@ -21,6 +21,7 @@ import { displayTime } from "../text/time-zone.ts";
 import { Button, SegmentedControl } from "../view/controls.tsx";
 import type { ChartType } from "./chart.ts";
 import { Card, Table } from "./components.tsx";
+import { MetricAdvice } from "./query-advice.tsx";
 import { StepSelect } from "./step-select.tsx";
 import { MAX_CHART_SERIES, SeriesColour, TimeChart } from "./time-chart.tsx";
 
@@ -41,6 +42,7 @@ export function MetricResult() {
     return (
       <section class="card empty">
         <h2>No series in this time range</h2>
+        <MetricAdvice isEmpty />
       </section>
     );
 
@@ -94,6 +96,7 @@ export function MetricResult() {
         </>
       }
     >
+      <MetricAdvice isEmpty={false} />
       <TimeChart
         label="The series of the table below, over time"
         table={table}

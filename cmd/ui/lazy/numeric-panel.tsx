@@ -165,14 +165,19 @@ function Timeline({ source }: { source: NumericSource }) {
 function DistributionSection({ source }: { source: NumericSource }) {
   const { field, logQuery, start, end } = source;
   const result = useAsync((signal) => loadDistribution(source, signal), [logQuery, start, end]);
-  const { words, range } = splitValueRange(searchInput.value.words, field);
+  const { range } = splitValueRange(searchInput.value.words, field);
   const summary = result.value?.summary;
   return (
     <div>
       <div class="row">
         <h2>Distribution</h2>
         {range ? (
-          <Button className="link" onClick={() => editSearch({ words })}>
+          <Button
+            className="link"
+            onClick={() =>
+              editSearch(({ words }) => ({ words: splitValueRange(words, field).words }))
+            }
+          >
             All values
           </Button>
         ) : (
@@ -207,7 +212,7 @@ function DistributionChart({
   field: NumericField;
   distribution: Distribution;
 }) {
-  const { words, range } = splitValueRange(searchInput.value.words, field);
+  const { range } = splitValueRange(searchInput.value.words, field);
   const selection = useSignal<BarSelection>(undefined);
   // Select the bars that overlap the search's value range. Bar `i` spans `edges[i]` to `edges[i +
   // 1]`.
@@ -220,7 +225,10 @@ function DistributionChart({
   const filterLines = () => {
     const first = Math.min(...selection.value!);
     const end = Math.max(...selection.value!) + 1;
-    editSearch({ words: withValueRange(words, field, { from: edges[first]!, to: edges[end]! }) });
+    const values = { from: edges[first]!, to: edges[end]! };
+    editSearch(({ words }) => ({
+      words: withValueRange(splitValueRange(words, field).words, field, values),
+    }));
   };
   const formatEdge = (index: number) => formatQuantity(edges[index]!, field);
   const tickInterval = Math.ceil(counts.length / MAX_TICKS);

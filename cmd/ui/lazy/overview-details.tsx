@@ -83,7 +83,8 @@ function TopMessages({ service, overview }: Props) {
     async (signal) => {
       const query = await toLogQl({ logql: selector, words }, signal);
       const sample = await fetchSample(query, sampleRange, signal);
-      const patterns = await nameTraces(await groupLines(sample, MAX_PATTERNS), signal);
+      // The logger's message may be the only line of a trace that has a level.
+      const patterns = await nameTraces(await groupLines(sample, MAX_PATTERNS), () => true, signal);
       return { size: sample.length, patterns };
     },
     [service],
@@ -101,7 +102,8 @@ function TopMessages({ service, overview }: Props) {
             />
           ))}
           <small>
-            The most frequent messages in a sample of {pluralize(size, "line")}, counted in all.{" "}
+            The most frequent messages in a sample of {pluralize(size, "line")}, with their counts
+            in the whole range.{" "}
             <a href={searchUrl(`${selector} ${words}`)}>
               All errors{includesWarnings && " and warnings"}
             </a>

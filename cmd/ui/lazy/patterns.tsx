@@ -11,6 +11,7 @@ import { fetchSample, nameTraces } from "../state/patterns.ts";
 import { listGlobalStages } from "../state/query-edit.ts";
 import { activeSearch, isLive, isTruncated, lineSample, lines } from "../state/search.ts";
 import { hidePattern } from "../state/split-traces.ts";
+import { mayBeInTrace } from "../state/trace-patterns.ts";
 import { viewUrl } from "../state/view.ts";
 import { abbreviate } from "../text/escape.ts";
 import { formatPercent, pluralize } from "../text/format-number.ts";
@@ -65,7 +66,7 @@ async function loadPatterns(signal: AbortSignal) {
   const rows = foldTraces(copies, isLive.peek() || activeSearch.peek()?.oldestFirst === true);
   const others = isComplete ? [] : foldTraces(await sampleRestOfRange(signal), true);
   const sample = [...rows, ...others].filter(({ isMark, text }) => !isMark && text !== "");
-  const patterns = await nameTraces(await groupLines(sample, PATTERNS_SHOWN), signal);
+  const patterns = await nameTraces(await groupLines(sample, PATTERNS_SHOWN), mayBeInTrace, signal);
   return { patterns, sample, isComplete };
 }
 

@@ -7,6 +7,7 @@
 import { NoLines } from "./empty-state.tsx";
 import { OutageNotice } from "./outage-notice.tsx";
 import { FiringAlerts, ServiceMessages } from "./overview-details.tsx";
+import { SearchError } from "./query-advice.tsx";
 import { SearchResults } from "./search-results.tsx";
 import { TrialNotice } from "./trial-notice.tsx";
 
@@ -14,6 +15,7 @@ export const COMPONENTS = {
   FiringAlerts,
   NoLines,
   OutageNotice,
+  SearchError,
   SearchResults,
   ServiceMessages,
   TrialNotice,

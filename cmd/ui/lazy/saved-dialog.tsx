@@ -77,7 +77,7 @@ function SavedSearchRow({
     setQuery(query);
   };
   const toggleFilter = () => {
-    editSearch(toggleFilters(parsedDraft.value, filters!));
+    editSearch((input) => toggleFilters(input, filters!));
     // Running a search closes dialogs. Reopen this one so that more filters can be toggled.
     openDialog("SavedDialog");
   };

@@ -35,7 +35,7 @@ export function SearchHint() {
   return (
     <p class="warning" role="status">
       Some lines may be missing: {hint.reason}.{" "}
-      <Button onClick={() => editSearch({ words: hint.words })}>
+      <Button onClick={() => editSearch(() => ({ words: hint.words }))}>
         Search for {abbreviate(hint.words)}
       </Button>
     </p>

@@ -4,9 +4,12 @@
  */
 
 import { computed } from "@preact/signals";
+import { searchInput } from "../state/actions.ts";
 import { isLive, lines, metricResult, searchPhase } from "../state/search.ts";
+import { selectedLevels } from "../state/search-terms.ts";
 import { selectedText } from "../state/selected-text.ts";
 import { view } from "../state/view.ts";
+import { SHOWN_LEVELS } from "../text/level.ts";
 import { EmptyState } from "./empty-state.tsx";
 import { FieldSidebar } from "./field-sidebar.tsx";
 import { LineList } from "./line-list.tsx";
@@ -48,5 +51,9 @@ function ResultHeader() {
   if (isLive.value) return <LiveBar />;
   // The numeric charts stay, so that the user can leave a range of values that has no lines.
   if (view.value.chart && searchPhase.value !== "failed") return <NumericPanel />;
-  return isEmpty.value ? null : <VolumeChart />;
+  // The level boxes stay, so that the user can tick one again.
+  const hasLevelFilter = selectedLevels(searchInput.value.words).length < SHOWN_LEVELS.length;
+  return isEmpty.value && !(hasLevelFilter && searchPhase.value === "ready") ? null : (
+    <VolumeChart />
+  );
 }

@@ -14,6 +14,12 @@ import { useAsync } from "../view/use-async.ts";
 import type { ChartOptions } from "./chart.ts";
 
 export const MAX_CHART_SERIES = 24;
+/** After the theme's colours come hues a golden angle apart, in three shades that suit both themes. */
+const SERIES_COLOURS = Array.from({ length: MAX_CHART_SERIES }, (_, index) =>
+  index < COLOURS.length
+    ? `var(--${COLOURS[index]})`
+    : `hsl(${(137.5 * index + 280) % 360} ${[85, 35, 60][index % 3]}% ${[50, 62, 40][index % 3]}%)`,
+);
 const MAX_TOOLTIP_SERIES = 8;
 
 interface TimeChartProps
@@ -42,7 +48,7 @@ export function TimeChart({
       times: table.times,
       series: table.columns.slice(0, MAX_CHART_SERIES).map(({ values }) => values),
       zone: zone.value.name,
-      colours: COLOURS,
+      colours: SERIES_COLOURS,
       formatTime: (seconds, interval) => formatTick(secondsToNs(seconds), interval, zone.value),
       tooltip: (timeIndex) => formatTooltip(table, timeIndex, options.formatValue ?? formatNumber),
       ...(canZoom && { zoom: zoomToSeconds }),
@@ -67,7 +73,7 @@ export function TimeChart({
 /** Shows the colour of the series with this index, if it is drawn. */
 export function SeriesColour({ index }: { index: number }) {
   return index < MAX_CHART_SERIES ? (
-    <i class={`dot ansi-${COLOURS[index % COLOURS.length]}`} />
+    <i class="dot" style={{ color: SERIES_COLOURS[index] }} />
   ) : null;
 }
 

@@ -119,15 +119,15 @@ function Legend({ data, layers }: { data: Volume; layers: readonly Layer[] }) {
 }
 
 function LevelLegend({ data: { bars } }: { data: Volume }) {
-  const { words } = searchInput.value;
-  const selected = selectedLevels(words);
-  const select = (levels: readonly Level[]) => editSearch({ words: withLevels(words, levels) });
+  const selected = selectedLevels(searchInput.value.words);
+  const select = (levels: readonly Level[]) =>
+    editSearch(({ words }) => ({ words: withLevels(words, levels) }));
   return (
     <>
       {SHOWN_LEVELS.map((level) => {
         const isOn = selected.includes(level);
         const count = sum(bars.map(({ levels }) => levels[level]));
-        if (isOn && count === 0) return null;
+        if (isOn && count === 0 && selected.length > 1) return null;
         return (
           <div class={`legend ${level}`} key={level}>
             <Checkbox

@@ -7,6 +7,7 @@
 
 import { computed, signal } from "@preact/signals";
 import { type SearchInput, splitInput } from "../../../core/logql/search/input.ts";
+import { zone } from "../text/time-zone.ts";
 import { errorMessage, fetchData } from "./api.ts";
 import { costToConfirm, estimateCost } from "./cost.ts";
 import { closeDialog, openDialog } from "./dialog.ts";
@@ -31,6 +32,7 @@ import { hasMultipleTenants, mayRunUnconfirmed } from "./session.ts";
 import {
   LAST_HOUR,
   nowNs,
+  parseRange,
   resolveRange,
   type TimeBounds,
   type TimeRange,
@@ -42,6 +44,8 @@ import { loadStreamLabels, loadVolume } from "./volume.ts";
 
 /** The text in the query box. It is copied to the URL only when the user runs the search. */
 export const draftQuery = signal(view.value.query);
+/** The text that the user has typed into the time box and not applied yet. */
+export const draftRange = signal<string | undefined>(undefined);
 /** The LogQL and the search terms of the search that was last run. */
 export const searchInput = computed(() => splitInput(view.value.query));
 /** The stack of ranges from which the user has zoomed in. */
@@ -71,6 +75,8 @@ export async function runSearch({
   try {
     const typed = fromUrl ? view.value.query : draftQuery.value;
     const input = splitInput(typed, view.value.query);
+    const range = fromUrl ? view.value.range : takeDraftRange();
+    if (range !== view.value.range) updateView({ screen: "search", range, query: typed });
     const logql = await toLogQl(input, signal);
     signal.throwIfAborted();
     // The text must mean the same in a link, where the previous query is not known.
@@ -98,6 +104,17 @@ export async function runSearch({
   } catch (error) {
     if (!signal.aborted) failSearch(errorMessage(error));
   }
+}
+
+/** Returns the typed range, or else the current one. Throws if the text is not a range. */
+function takeDraftRange(): TimeRange {
+  const text = draftRange.value?.trim();
+  const range = text ? parseRange(text, { zone: zone.value, now: nowNs() }) : view.value.range;
+  if (range === undefined)
+    throw new Error(`${text} is not a time range. Try 3d, yesterday or 13:00 to 14:30.`);
+  if (text) zoomHistory.value = [];
+  draftRange.value = undefined;
+  return range;
 }
 
 function chooseSearchKind(logql: string, wantsLive: boolean): SearchRequest["kind"] {
@@ -143,9 +160,10 @@ export function toggleLive(): void {
   else void runSearch({ live: !isLive.value });
 }
 
-/** Replaces the LogQL or the search terms of the current search, and runs it. */
-export function editSearch(change: Partial<SearchInput>): void {
-  const input = { ...searchInput.value, ...change };
+/** Replaces the LogQL or the search terms of the text in the box, which may not have run yet, and runs it. */
+export function editSearch(change: (input: SearchInput) => Partial<SearchInput>): void {
+  const draft = splitInput(draftQuery.value, view.value.query);
+  const input = { ...draft, ...change(draft) };
   const text = joinInput(input);
   if (text !== undefined) setQuery(text);
   // The two parts cannot be written as one text, so the whole search becomes LogQL.
@@ -157,16 +175,15 @@ export function addFilter(
   filter: Filter,
   { exclude = false, bounds }: { exclude?: boolean; bounds?: TimeBounds | undefined } = {},
 ): void {
-  const input = applyFilter(searchInput.value, filter, {
-    exclude,
-    query: activeSearch.value?.query,
-  });
-  if (bounds !== undefined) {
+  editSearch((draft) => {
+    const input = applyFilter(draft, filter, { exclude, query: activeSearch.value?.query });
+    if (bounds === undefined) return input;
     zoomHistory.value = [...zoomHistory.value, view.value.range];
+    draftRange.value = undefined;
     // The text is changed too, so that Back returns to the previous search in one step.
     updateView({ range: toTimeRange(bounds), query: joinInput(input) ?? view.value.query });
-  }
-  editSearch(input);
+    return input;
+  });
 }
 
 /** Searches all streams for a whole value: in the text, in any metadata, and in the label that it is from. */
@@ -206,6 +223,7 @@ export function toggleColumn(name: string): void {
 
 export function setRange(range: TimeRange, zooms: readonly TimeRange[] = []): void {
   zoomHistory.value = zooms;
+  draftRange.value = undefined;
   updateView({ range });
   if (view.value.screen === "search") void runSearch({ live: false });
 }

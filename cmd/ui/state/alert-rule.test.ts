@@ -10,6 +10,7 @@ import {
   buildMetricQuery,
   findFiringPeriods,
   formatRuleFile,
+  withoutStaleSearch,
 } from "./alert-rule.ts";
 import { buildSeriesTable } from "./series-table.ts";
 import { secondsToNs } from "./time-range.ts";
@@ -115,4 +116,21 @@ test("an alert's metric covers the lines of its search, whatever their format", 
     );
     assert.equal((await response.json()).data.result[0].value[1], expected, query);
   }
+});
+
+test("editing an alert's selector removes the search and labels of the old one", () => {
+  const group = (app: string, threshold: number, isDerived = true) =>
+    [
+      "rules:",
+      "    - alert: a",
+      `      expr: sum(count_over_time({app="${app}"} [5m])) > ${threshold}`,
+      "      labels:",
+      ...(isDerived ? ["        app: shop"] : []),
+      "        severity: warning",
+      "      annotations:",
+      ...(isDerived ? ["        lokits_search: app=shop"] : []),
+      "        lokits_url: http://logs.test/\n",
+    ].join("\n");
+  assert.equal(withoutStaleSearch(group("shop", 1), group("shop", 5)), group("shop", 5));
+  assert.equal(withoutStaleSearch(group("shop", 1), group("web", 1)), group("web", 1, false));
 });

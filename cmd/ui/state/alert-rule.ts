@@ -178,3 +178,29 @@ function quoteYaml(text: string): string {
   // Control characters need escapes, which only double-quoted strings have.
   return /\p{Cc}/u.test(text) ? JSON.stringify(text) : `'${text.replaceAll("'", "''")}'`;
 }
+
+/**
+ * If an edit of a group's only rule changes what its expression selects, removes what was derived from
+ * the old one: the search, and the labels that repeated its matchers.
+ */
+export function withoutStaleSearch(original: string, edited: string): string {
+  const toPattern = (key: string) => new RegExp(`^( +)${key}:.*\\n?(?:\\1 .*\\n?)*`, "gm");
+  const read = (yaml: string, key: string) =>
+    yaml.match(toPattern(key))?.map((text) => text.trim()) ?? [];
+  // The threshold is not a part of the search.
+  const [before, after] = [original, edited].map((yaml) =>
+    read(yaml, "expr").map((expr) =>
+      expr.replace(/[<>]=? *[\d.e+-]+\W*$/, "").replaceAll("\\", ""),
+    ),
+  ) as [string[], string[]];
+  if (before.length !== 1 || after.length !== 1 || before[0] === after[0]) return edited;
+  if (String(read(original, SEARCH_ANNOTATION)) !== String(read(edited, SEARCH_ANNOTATION)))
+    return edited;
+  if (read(edited, SEARCH_ANNOTATION).length === 0) return edited;
+  return edited
+    .replace(toPattern(SEARCH_ANNOTATION), "")
+    .replace(/^ +(\w+): ["']?(.*?)["']?\n/gm, (line, name: string, value: string) => {
+      const matcher = `${name}="${value}"`;
+      return before[0]!.includes(matcher) && !after[0]!.includes(matcher) ? "" : line;
+    });
+}

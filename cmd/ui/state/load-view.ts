@@ -3,7 +3,7 @@
  * This runs at startup, after the browser's Back and Forward buttons, and after signing in.
  */
 
-import { draftQuery, runSearch } from "./actions.ts";
+import { draftQuery, draftRange, runSearch, zoomHistory } from "./actions.ts";
 import { errorMessage } from "./api.ts";
 import { needsSignIn } from "./credentials.ts";
 import { closeDialog, showContextAt } from "./dialog.ts";
@@ -19,6 +19,11 @@ export async function loadView(): Promise<void> {
   closeDialog();
   const signal = resetSearch();
   draftQuery.value = view.value.screen === "overview" ? "" : query;
+  draftRange.value = undefined;
+  // After Back, only the ranges from which the user had zoomed to this one are wider.
+  const { from, to } = view.value.range;
+  const depth = zoomHistory.value.findIndex((range) => range.from === from && range.to === to);
+  zoomHistory.value = zoomHistory.value.slice(0, Math.max(0, depth));
   try {
     await loadSession();
   } catch (error) {

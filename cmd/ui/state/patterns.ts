@@ -3,7 +3,7 @@ import { fetchLines } from "./fetch-lines.ts";
 import type { Pattern } from "./group-lines.ts";
 import type { Line } from "./line.ts";
 import type { TimeBounds } from "./time-range.ts";
-import { fetchTraceAround, keepOneRowPerTrace, mayBeInTrace } from "./trace-patterns.ts";
+import { fetchTraceAround, keepOneRowPerTrace } from "./trace-patterns.ts";
 
 const SLICES = 5;
 const LINES_PER_SLICE = 200;
@@ -13,6 +13,7 @@ const MAX_NAMED_TRACES = 12;
 /** A filter leaves single lines of a split trace. This finds their traces, and keeps one pattern for each. */
 export async function nameTraces(
   patterns: readonly Pattern[],
+  mayBeInTrace: (line: Line) => boolean,
   signal: AbortSignal,
 ): Promise<Pattern[]> {
   const candidates = patterns

@@ -143,7 +143,7 @@ test("withLevels() selects by the displayed level and can be undone", async () =
   ];
   const queryLines = await startServerWithLines(texts);
   for (const level of SHOWN_LEVELS) {
-    for (const levels of [[level], SHOWN_LEVELS.filter((item) => item !== level)]) {
+    for (const levels of [[], [level], SHOWN_LEVELS.filter((item) => item !== level)]) {
       // `-absent` is an unrelated term that matches every line and must survive the edits.
       const words = withLevels("-absent", levels);
       assert.deepEqual(

@@ -87,7 +87,8 @@ export function withParser(
   // Add both parsers: other lines may have the field in the other format.
   const stages = printStagesOnFinalLine(pipeline);
   if (!/\| json(?! \w)/.test(stages)) query = withStage(query, "| json");
-  if (!stages.includes(LOGFMT_STAGE)) query = withStage(query, LOGFMT_STAGE);
+  const isReadAlready = origin === "parsed" && /\| logfmt(?! \w)/.test(stages);
+  if (!isReadAlready && !stages.includes(LOGFMT_STAGE)) query = withStage(query, LOGFMT_STAGE);
   return {
     query: isReserved ? withStage(query, `| label_format ${label}="{{.${name}}}"`) : query,
     label,

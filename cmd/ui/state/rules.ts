@@ -1,4 +1,5 @@
 /** The client of the ruler's API: the state of all rules, and rule groups as YAML. */
+import { withoutStaleSearch } from "./alert-rule.ts";
 import { ApiError, apiFetch, getJson } from "./api.ts";
 import type { LabelMap } from "./line.ts";
 import { hasAccess, hasMultipleTenants, session, settingToEnable } from "./session.ts";
@@ -96,11 +97,14 @@ export async function updateGroup(group: GroupId, original: string, edited: stri
   const nameLine = original.split("\n", 1)[0]!;
   if (!edited.split("\n").includes(nameLine))
     throw new Error(`A group cannot be renamed. Keep the line "${nameLine}".`);
+  // The list has a row for each rule, so it could not offer to delete an empty group.
+  if (!/\b(alert|record)["']?\s*:/.test(edited))
+    throw new Error("The group has no rules. Use Delete to remove it.");
   if ((await fetchGroup(group)) !== original)
     throw new Error(
       "Someone else has changed this group. Copy your text and open the group again.",
     );
-  await postGroup(group, edited);
+  await postGroup(group, withoutStaleSearch(original, edited));
 }
 
 export async function deleteGroup({ namespace, name }: GroupId): Promise<void> {
@@ -114,6 +118,9 @@ async function postGroup({ namespace }: GroupId, body: string): Promise<void> {
 
 /** The API decodes names twice, as Loki's does. */
 function rulesPath(...names: string[]): string {
-  const segments = names.map((name) => encodeURIComponent(encodeURIComponent(name)));
+  // A browser would resolve `..` as a path.
+  const segments = names.map((name) =>
+    encodeURIComponent(encodeURIComponent(name).replace(/^\./, "%2E")),
+  );
   return `loki/api/v1/rules/${segments.join("/")}`;
 }

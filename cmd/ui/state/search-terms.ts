@@ -61,21 +61,22 @@ function normalize(words: string): string {
 
 /** Returns the levels that the level filter lets through, or all levels if there is no filter. */
 export function selectedLevels(words: string): readonly Level[] {
-  // Each bit of the mask selects one level, so this tries every proper, non-empty subset.
-  for (let mask = 1; mask < 2 ** SHOWN_LEVELS.length - 1; mask++) {
+  // Each bit of the mask selects one level, so this tries every proper subset.
+  for (let mask = 0; mask < 2 ** SHOWN_LEVELS.length - 1; mask++) {
     const levels = SHOWN_LEVELS.filter((_, bit) => mask & (1 << bit));
     if (removeTerms(words, formatLevelFilter(levels)) !== words) return levels;
   }
   return SHOWN_LEVELS;
 }
 
-/** Replaces the level filter. Passing all levels or no levels removes it. */
+/** Replaces the level filter. Passing all levels removes it. */
 export function withLevels(words: string, levels: readonly Level[]): string {
   const unfiltered = removeTerms(words, formatLevelFilter(selectedLevels(words)));
   return addTerms(unfiltered, formatLevelFilter(levels));
 }
 
 function formatLevelFilter(levels: readonly Level[]): string {
+  if (levels.length === 0) return "-level=unknown -level>=trace";
   // Lines without a level can only be selected by excluding the other levels.
   const isExclusion = levels.includes("none");
   // An exclusion names the unselected levels, and an inclusion names the selected ones.

@@ -1,5 +1,5 @@
 /** Opens the log lines behind one point of a metric series. */
-import { setQuery } from "./actions.ts";
+import { draftRange, setQuery } from "./actions.ts";
 import { errorMessage, postJson } from "./api.ts";
 import type { LabelMap } from "./line.ts";
 import { notify } from "./notice.ts";
@@ -31,6 +31,7 @@ export async function showSeriesLines(
     const range = toTimeRange({ start: end - BigInt(logs.range_ns), end });
     const text = search || logs.query;
     updateView({ screen: "search", range, query: text, by: "", chart: "" });
+    draftRange.value = undefined;
     setQuery(text);
   } catch (error) {
     notify(errorMessage(error));

@@ -46,6 +46,8 @@ test("a short outage ranks above a constant error rate, which is not reported as
 test("a steady service that stops is reported, an occasional job is not", () => {
   const stopped = simulateService({ linesPerStep: (step) => (step < 50 ? 9 : 0) });
   assert.deepEqual(stopped.incident, { kind: "silence", from: 50, to: 60 });
+  const brief = simulateService({ linesPerStep: (step) => (step >= 30 && step < 36 ? 9 : 0) });
+  assert.deepEqual(brief.incident, { kind: "silence", from: 36, to: 60 });
   const occasional = simulateService({ linesPerStep: (step) => (step % 20 === 0 ? 9 : 0) });
   assert.equal(occasional.incident, undefined);
 });

@@ -36,7 +36,7 @@ const INCIDENT_BONUS = 0.25;
  * last step and for shipper lag.
  */
 const MIN_SILENT_STEPS = 4;
-/** A service is steady if at least this share of its steps has lines. */
+/** A service is steady if at least this share of the steps since its first line has lines. */
 const MIN_STEADY_SHARE = 0.95;
 const SMOOTHING_LINES = 20;
 
@@ -64,8 +64,10 @@ export function assessHealth(
   // The first step of the trailing run of empty steps.
   const from = lines.findLastIndex(Boolean) + 1;
   // A job that runs only occasionally is not reported as silent.
+  const activeSteps = from - lines.findIndex(Boolean);
   const wasSteady =
-    from >= 2 * MIN_SILENT_STEPS && lines.filter(Boolean).length >= MIN_STEADY_SHARE * from;
+    activeSteps >= MIN_SILENT_STEPS &&
+    lines.filter(Boolean).length >= MIN_STEADY_SHARE * activeSteps;
   return wasSteady && endStep - from >= MIN_SILENT_STEPS
     ? { severity: share + INCIDENT_BONUS, incident: { from, to: endStep, kind: "silence" } }
     : { severity: share };

@@ -77,7 +77,7 @@ export function getFlushedHour(current = session.value): TimeBounds | undefined 
 
 /** Returns the setting that would enable a feature, or undefined if it is enabled. */
 export function settingToEnable(
-  name: "volume" | "deletes" | "patterns" | "retention" | "rule_editing" | "notifications",
+  name: "volume" | "deletes" | "retention" | "rule_editing" | "notifications",
 ): string | undefined {
   return session.value?.parts.find((part) => part.name === name && !part.on)?.setting;
 }

@@ -64,9 +64,14 @@ export function parseRange(
   // Both `now-6h` and `now-6h to now` become `-6h`.
   const normalized = normalizeLogTimestamp(text.trim().toLowerCase())
     .replace(/\bnow ?- ?(?=\d)/g, "-")
-    .replace(/^(-\w+) to now$/, "$1");
+    .replace(/^(-\w+) to now$/, "$1")
+    .replace(/^(?:last|past) (?=[a-z]+$)/, "last 1 ")
+    .replace(/(?<![\d:])(\d\d?) ?([ap]m)\b/g, "$1:00$2")
+    // Without seconds, `09:10-09:20` is a range and not a time with an offset.
+    .replace(/((?:^| )\d\d?:\d\d(?: ?[ap]m)?)-(?=\d\d?:\d\d)/, "$1 - ")
+    .replace(/((?:^| )\d\d?:\d\d:\d\d)-(?=\d\d?:\d\d:\d\d)/, "$1 - ");
   // A duration with one unit, such as `3d`, `-15m` or `last 6 hours`.
-  const relative = /^(?:last |-)?(\d+) ?([a-z]+)$/.exec(normalized);
+  const relative = /^(?:last |past |-)?(\d+) ?([a-z]+)$/.exec(normalized);
   if (relative !== null)
     return relativeRange(`${relative[1]}${UNITS[relative[2]!] ?? relative[2]}`);
   // A duration with several units, such as `1h30m`.
@@ -110,6 +115,10 @@ const UNITS: Readonly<Record<string, string>> = {
   min: "m",
   minute: "m",
   minutes: "m",
+  mins: "m",
+  secs: "s",
+  hr: "h",
+  hrs: "h",
   hour: "h",
   hours: "h",
   day: "d",

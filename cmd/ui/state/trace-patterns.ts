@@ -55,8 +55,11 @@ export function keepOneRowPerTrace<
 >(rows: readonly Row[]): Row[] {
   const traces = rows.flatMap(({ trace }) => trace ?? []);
   const parts = traces.flatMap(({ line }) => line.parts ?? []);
-  return rows.filter(({ regex, trace }) => {
+  return rows.filter(({ regex, trace }, index) => {
     if (trace === undefined) return !parts.some(({ text }) => new RegExp(regex).test(text));
+    // A sample that ends within a trace has its exception once more, as a single line.
+    if (rows.findIndex((row) => row.regex === regex && row.trace?.key === trace.key) < index)
+      return false;
     const same = traces.filter(({ key }) => key === trace.key);
     return same.some(({ isException }) => isException) ? trace.isException : trace === same[0];
   });

@@ -5,7 +5,7 @@
 import type { Random } from "../../../core/sim/random.ts";
 
 /** A line, and the values that a reader would say it has. */
-export interface IrregularLog {
+interface IrregularLog {
   readonly line: string;
   /** The stream's label. */
   readonly host: string;

@@ -1,7 +1,7 @@
 /** The time range picker: type a range, choose a preset, or shift the range by its length. */
 import { useSignal } from "@preact/signals";
 import { UTC } from "../../../core/lib/go/zone.ts";
-import { setRange } from "../state/actions.ts";
+import { draftRange, setRange } from "../state/actions.ts";
 import { isLive } from "../state/search.ts";
 import { formatRange, nowNs, parseRange, RANGE_PRESETS, shiftRange } from "../state/time-range.ts";
 import { view } from "../state/view.ts";
@@ -11,13 +11,14 @@ import { Button } from "./controls.tsx";
 export function RangePicker() {
   const isOpen = useSignal(false);
   const isInvalid = useSignal(false);
-  // The text being entered. While it is undefined, the field shows the current range.
-  const typed = useSignal<string | undefined>(undefined);
   const timeContext = () => ({ zone: zone.value, now: nowNs() });
   const move = (steps: number) => setRange(shiftRange(view.value.range, steps, nowNs()));
   const close = () => {
     isOpen.value = isInvalid.value = false;
-    typed.value = undefined;
+  };
+  const cancel = () => {
+    close();
+    draftRange.value = undefined;
   };
   const applyRange = (text: string | undefined) => {
     const range = text ? parseRange(text, timeContext()) : view.value.range;
@@ -34,12 +35,13 @@ export function RangePicker() {
         onFocusOut={({ relatedTarget, currentTarget }) => {
           if (!currentTarget.contains(relatedTarget as Node | null)) close();
         }}
-        onKeyDown={({ key }) => key === "Escape" && close()}
+        onKeyDown={({ key }) => key === "Escape" && cancel()}
       >
         <input
           id="time"
           value={
-            typed.value ?? (isLive.value ? "Now" : formatRange(view.value.range, timeContext()))
+            draftRange.value ??
+            (isLive.value ? "Now" : formatRange(view.value.range, timeContext()))
           }
           autocomplete="off"
           spellcheck={false}
@@ -50,8 +52,8 @@ export function RangePicker() {
             isOpen.value = true;
             currentTarget.select();
           }}
-          onInput={({ currentTarget }) => (typed.value = currentTarget.value)}
-          onKeyDown={({ key }) => key === "Enter" && applyRange(typed.value)}
+          onInput={({ currentTarget }) => (draftRange.value = currentTarget.value)}
+          onKeyDown={({ key }) => key === "Enter" && applyRange(draftRange.value)}
         />
         {isOpen.value && (
           // Safari does not focus buttons on click, so keep the focus in the field.

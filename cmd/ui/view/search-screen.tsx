@@ -1,7 +1,7 @@
 /** The search screen: query controls and results. */
 
 import { useSignal } from "@preact/signals";
-import { draftQuery, runSearch, toggleLive } from "../state/actions.ts";
+import { draftQuery, draftRange, runSearch, toggleLive } from "../state/actions.ts";
 import { estimateCost, formatCost } from "../state/cost.ts";
 import { openDialog } from "../state/dialog.ts";
 import { expandedLines } from "../state/rows.ts";
@@ -18,7 +18,7 @@ import { view } from "../state/view.ts";
 import { selectedBars, volume } from "../state/volume.ts";
 import { abbreviate } from "../text/escape.ts";
 import { AutoRefresh } from "./auto-refresh.tsx";
-import { Button, ErrorMessage, Warnings } from "./controls.tsx";
+import { Button, Warnings } from "./controls.tsx";
 import { LazyResult } from "./lazy.tsx";
 import { parsedDraft, QueryBox } from "./query-box.tsx";
 import { RangePicker } from "./range-picker.tsx";
@@ -73,7 +73,7 @@ export function SearchScreen() {
           </Button>
         </div>
       </section>
-      <ErrorMessage text={searchError.value} />
+      {searchError.value && <LazyResult component="SearchError" />}
       <Warnings />
       <LazyResult component="SearchResults" />
     </main>
@@ -88,11 +88,16 @@ function refresh(): void {
   const isReading =
     expandedLines.value.size > 0 ||
     selectedBars.value ||
-    document.querySelector(".selection") ||
+    document.querySelector(".selection, .side input:focus") ||
     document.getElementById("lines")?.scrollTop;
   const isDone =
     ["ready", "failed"].includes(searchPhase.value) && volume.value?.state !== "counting";
-  if (isDone && !isReading && draftQuery.value === view.value.query)
+  if (
+    isDone &&
+    !isReading &&
+    draftQuery.value === view.value.query &&
+    draftRange.value === undefined
+  )
     // A search that has already started needs no second confirmation of its cost.
     void runSearch({ fromUrl: true, ignoreCost: activeSearch.value !== undefined });
 }
@@ -113,7 +118,7 @@ function QueryHint() {
   );
   const error = syntaxError || (needsEstimate && estimate.isFresh && estimate.errorText);
   // Once the search has run, its error has a banner of its own.
-  if (error && error === searchError.value)
+  if (error && (error === searchError.value || (!isEdited && searchError.value)))
     return (
       <p id="query-hint" class="muted">
         {SYNTAX_HINT}

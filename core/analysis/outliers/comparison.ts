@@ -17,6 +17,8 @@ export interface ComparedLine extends SampledLine {
 }
 
 export interface Comparison {
+  /** Whether the sides are times, rather than the lines that pass a filter and the others. */
+  readonly isOverTime: boolean;
   readonly totals: SideCounts;
   /** Empty if a side has no lines. */
   readonly sample: readonly ComparedLine[];

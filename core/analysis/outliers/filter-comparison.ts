@@ -34,6 +34,7 @@ export async function compareMatches(
   );
   const sampleTotals = countSides(sample);
   return {
+    isOverTime: false,
     totals,
     sample,
     confirmPatterns: async (groups) => groups.map(() => true),

@@ -146,3 +146,54 @@ for (const isThinned of [false, true]) {
     assert.ok(reportingSeeds.length <= 0.05 * RUNS, `${reportingSeeds}`);
   });
 }
+
+/** One value fails for some minutes while its traffic stays the same. A legacy app fails all the time. */
+function generateErrorSpike(seed: number) {
+  const random = new Random(seed);
+  const from = random.int(600, 2600);
+  const to = from + random.int(180, 600);
+  const choices = {
+    app: ["orders", "web", "search"],
+    version: ["2.7", "2.7", "2.8"],
+    zone: ["a", "b", "c"],
+    customer: ["c1", "c2", "c3", "c4", "c5"],
+  };
+  const [name, values] = random.pick(Object.entries(choices));
+  const value = values.at(-1)!;
+  const strength = 0.3 + 0.4 * random.fraction();
+  const lines = Array.from({ length: 7200 }, (_, index): GeneratedLine => {
+    const second = index / 2;
+    const fields = Object.fromEntries(
+      Object.entries(choices).map(([key, all]) => [key, random.pick(all)]),
+    );
+    const isHarmless = random.chance(0.04);
+    const fails = random.chance(
+      second >= from && second < to && fields[name] === value ? strength : 0.003,
+    );
+    if (isHarmless)
+      return {
+        second,
+        fields: { ...fields, app: "legacy", level: "error", status: "500", msg: "no cache" },
+      };
+    const outcome = fails
+      ? { level: "error", status: "500", msg: "failed" }
+      : { level: "info", status: "200", msg: "served" };
+    return { second, fields: { ...fields, ...outcome } };
+  });
+  return { lines, selected: { startMs: 1000 * from, endMs: 1000 * to }, cause: `${name}=${value}` };
+}
+
+test("the cause of an error spike is the first row in 90% of incidents, despite a steady error", async () => {
+  const missed: string[] = [];
+  for (let seed = 0; seed < RUNS; seed++) {
+    const { lines, selected, cause } = generateErrorSpike(seed);
+    const pacer = new Pacer(new SimClock(), new AbortController().signal);
+    const { fields } = await findOutliers(
+      await compareTimes(toLineSet(lines), selected, HOUR),
+      pacer,
+    );
+    const first = `${fields[0]?.name}=${fields[0]?.value}`;
+    if (first !== cause) missed.push(`${seed}: ${first} for ${cause}`);
+  }
+  assert.ok(missed.length <= 0.1 * RUNS, `${missed}`);
+});

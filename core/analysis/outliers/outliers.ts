@@ -19,6 +19,7 @@ import {
   type SampledField,
   toFieldValue,
 } from "./comparison.ts";
+import { createErrorTest, type ErrorCause, isLevelField } from "./error-causes.ts";
 import { compareShares, SIGNIFICANT, type TestResult, testShare } from "./significance.ts";
 
 const MAX_ROWS = 10;
@@ -43,6 +44,7 @@ const TIME_VALUE = /^(\d{4}[-/]\d\d[-/]\d\d|\d\d?:\d\d)[\d:.,TZ +-]*$/;
 interface Nominee extends FieldValue {
   readonly sampled: readonly ComparedLine[];
   readonly score: number;
+  readonly cause?: ErrorCause;
 }
 
 /** `ignoredFields` are those that define the two sides, and so differ trivially. */
@@ -54,7 +56,12 @@ export async function findOutliers(
   const { totals, sample } = comparison;
   const linesByField = await groupByField(sample, pacer);
   const nominees = await nominateValues(comparison, linesByField, ignoredFields, pacer);
-  const rows = await groupCorrelated(nominees, pacer);
+  const rows = await groupCorrelated(
+    comparison.isOverTime
+      ? await leadWithErrorCauses(sample, linesByField, nominees, pacer)
+      : nominees,
+    pacer,
+  );
   // The patterns are found while the counts wait for the store.
   const [results, groups] = await Promise.all([
     comparison.testExactly(
@@ -69,7 +76,18 @@ export async function findOutliers(
       value,
       isStreamLabel,
     }));
-    return { ...leader!, ...results[index]!, correlated: others.slice(0, MAX_CORRELATED) };
+    const { cause } = row[0]!;
+    return {
+      ...leader!,
+      ...results[index]!,
+      // Such a value need not differ among all lines. It keeps its place before the others.
+      ...(cause && {
+        significance: Infinity,
+        score: Number.MAX_SAFE_INTEGER - index,
+        errorShares: cause.errorShares,
+      }),
+      correlated: others.slice(0, MAX_CORRELATED),
+    };
   });
   return {
     ...totals,
@@ -172,6 +190,32 @@ async function nominateValues(
   return nominees
     .sort((a, b) => b.score - a.score || a.name.length - b.name.length)
     .slice(0, MAX_NOMINEES);
+}
+
+/** In a spike of errors, puts the values that explain it in the place of the levels. */
+async function leadWithErrorCauses(
+  sample: readonly ComparedLine[],
+  linesByField: ReadonlyMap<string, SampledField>,
+  nominees: readonly Nominee[],
+  pacer: Pacer,
+): Promise<readonly Nominee[]> {
+  const test = createErrorTest(sample, nominees);
+  if (test === undefined) return nominees;
+  const causes: Nominee[] = [];
+  for (const [name, linesByValue] of linesByField) {
+    if (isLevelField({ name }) || name.startsWith("__")) continue;
+    await pacer.step();
+    for (const [value, sampled] of linesByValue) {
+      if (sampled.length < MIN_SAMPLED_LINES || TIME_VALUE.test(value)) continue;
+      const candidate = { ...toFieldValue(name, value, sampled), sampled };
+      const cause = test(candidate);
+      if (cause) causes.push({ ...candidate, score: cause.score, cause });
+    }
+  }
+  causes.sort((a, b) => b.score - a.score || a.name.length - b.name.length);
+  const isCause = ({ sampled }: Nominee) => causes.some((cause) => cause.sampled === sampled);
+  const others = nominees.filter((nominee) => !isLevelField(nominee) && !isCause(nominee));
+  return [...causes, ...others].slice(0, MAX_NOMINEES);
 }
 
 /** Returns the rows. Each begins with its best value. */

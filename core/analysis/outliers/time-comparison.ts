@@ -119,6 +119,7 @@ export async function compareTimes(
   }
 
   return {
+    isOverTime: true,
     totals,
     sample,
     onset: sample.length > 0 ? await searchOnset(lineSet, buckets, exactTimeline) : undefined,

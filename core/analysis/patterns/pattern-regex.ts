@@ -5,7 +5,7 @@
 import { escapeRegex } from "../../lib/text/escape-regex.ts";
 
 export const COLOUR_CODE = String.raw`\x1b\[[\d;]*[mK]`;
-const COLOUR_CODES = new RegExp(COLOUR_CODE, "g");
+export const COLOUR_CODES = new RegExp(COLOUR_CODE, "g");
 const TOKEN = String.raw`[^\s"'(),:;=[\]{|}]`;
 const WHOLE_TOKEN = new RegExp(`^${TOKEN}+$`);
 

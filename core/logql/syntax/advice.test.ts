@@ -153,3 +153,15 @@ test("advice covers invalid regexes in matchers and stages", () => {
 test("a valid query gets no advice", () => {
   assert.equal(getQueryAdvice('{app="x"} |= "a"', ""), undefined);
 });
+
+test("a value that unwrap cannot read gets the conversion that can", () => {
+  const query = 'avg_over_time({a="b"} | logfmt | unwrap took [1m])';
+  const advise = (value: string) =>
+    getQueryAdvice(
+      query,
+      `pipeline error: 'SampleExtractionErr' for series: '{a="b", took="${value}"}'.`,
+    )!.fix!;
+  assert.match(advise("81ms"), /write unwrap duration\(took\)/);
+  assert.match(advise("2MB"), /write unwrap bytes\(took\)/);
+  assert.match(advise("-"), /add \| __error__=""/);
+});

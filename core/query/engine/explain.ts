@@ -251,13 +251,13 @@ function* printMeasurement(measure: ScanMeasurement & StageCounts): Generator<st
   const fetched = printBinarySize(stats.compressedBytes);
   const skipped = stats.blocksSkipped > 0 ? ` (${stats.blocksSkipped} skipped)` : "";
   yield `actual: ${pluralize(streams, "stream")}, ${pluralize(chunks, "chunk")}, ${pluralize(blocks, "block")}${skipped}, ` +
-    `${pluralize(stats.headLines + stats.decompressedLines, "line")}, ${bytes} (${fetched} compressed), ` +
+    `${pluralize(stats.headLines + stats.decompressedLines + stats.indexedLines, "line")}, ${bytes} (${fetched} compressed), ` +
     `${pluralize(stats.duplicates, "duplicate")}; ${printMs(readMs)} reading, ${printMs(workMs)} processing`;
   for (const { stages } of pipelines) {
     const stageCounts = stages.map((stage) => `${stage.lines} after ${stage.stage}`);
     yield [`${pluralize(lines, "line")} in the time range`, ...stageCounts].join(", ");
   }
-  if (stats.chunksRef > 0) {
+  if (stats.chunksRef > 0 || stats.indexedLines > 0) {
     yield `index: ${pluralize(stats.indexedLines, "line")} evaluated without text; ` +
       printRequests(stats.segmentRequests, stats.segmentRequestBytes, stats.segmentCacheHits);
     yield `chunks: ${printRequests(stats.chunkRequests, stats.chunkRequestBytes, stats.chunkCacheHits)}`;

@@ -64,7 +64,7 @@ export function analysisRoutes(deps: ReadRouteDeps, tracker: Pick<QueryTracker, 
       ],
       responses: {
         200: jsonResponseDoc(
-          "`fields` have exact counts, and the first explains most. `correlated` values occur in nearly the same lines. The counts of `patterns` are those in the uniform `sample`. A stack trace has the pattern of its exception, and a `frame`. A rare message that first appears around `start` has an `onset`.",
+          "`fields` have exact counts, and the first explains most. `correlated` values occur in nearly the same lines. A value that explains a spike of errors has `errorShares`. The `regex` of a pattern selects its lines. The counts of `patterns` are those in the uniform `sample`. A stack trace has the pattern of its exception, and a `frame`. A rare message that first appears around `start` has an `onset`.",
           '{"status":"success","data":{"lines":90,"baselineLines":800,"fields":[{"name":"zone","value":"c","isStreamLabel":false,"lines":88,"baselineLines":3,"correlated":[]}],"sample":{"lines":90,"baselineLines":800},"patterns":[]}}',
         ),
         ...QUERY_ERROR_DOCS,

@@ -29,8 +29,8 @@ async function analyze(
   return (await (await server.get("outliers", params)).json()).data;
 }
 
-async function countMatches(server: InMemoryServer, pattern: string): Promise<number> {
-  const query = `sum(count_over_time(${ALL} |> ${JSON.stringify(pattern)} [2h]))`;
+async function countMatches(server: InMemoryServer, regex: string): Promise<number> {
+  const query = `sum(count_over_time(${ALL} |~ ${JSON.stringify(regex)} [2h]))`;
   const { data } = await (await server.get("query", { query, time: toTime(3600) })).json();
   return Number(data.result[0]?.value[1] ?? 0);
 }
@@ -77,7 +77,7 @@ test("a split trace's exception is among the first three patterns in 90% of inci
     }
     const { patterns } = await analyze(server, from, to);
     const row = patterns.slice(0, 3).find(({ frame }) => frame === nameTrace(planted.lines)!.frame);
-    if (!row || (await countMatches(server, row.pattern)) < failures.length) missedSeeds.push(seed);
+    if (!row || (await countMatches(server, row.regex)) < failures.length) missedSeeds.push(seed);
     assert.deepEqual(
       patterns.filter(({ pattern, frame }) => !frame && /^\s/.test(pattern)),
       [],
@@ -128,7 +128,7 @@ for (const isJoined of [false, true]) {
         ],
       );
       assert.match(patterns[0]!.pattern, /SQLException: pool is empty/);
-      assert.equal(await countMatches(server, patterns[0]!.pattern), 200);
+      assert.equal(await countMatches(server, patterns[0]!.regex), 200);
       assert.doesNotMatch(JSON.stringify(fields), /total|idle|waiting/);
       const errors = await analyze(
         server,
@@ -160,5 +160,6 @@ test("one of five bursts shows its errors, but not the job that runs at the same
     patterns.map(({ pattern }) => pattern),
     ["level=error card declined <_>"],
   );
-  assert.match(JSON.stringify(fields[0]), /"level","value":"error"/);
+  assert.match(JSON.stringify(fields[0]), /"app","value":"pay"/);
+  assert.doesNotMatch(JSON.stringify(fields), /"(detected_)?level"/);
 });

@@ -13,6 +13,7 @@ import { isExtensionStage } from "../../../logql/stages/reorder.ts";
 import { TRAITS } from "../../../logql/stages/traits.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import type { LabelFilter, Stage } from "../../../logql/syntax/ast-stages.ts";
+import { printStage } from "../../../logql/syntax/print.ts";
 import type { StreamBlock } from "../../../model/block.ts";
 import { BadRequest } from "../../../model/errors.ts";
 import { LEVEL_LABELS } from "../../../model/line-level.ts";
@@ -133,10 +134,8 @@ function sumByInterval(counts: readonly IntervalCount[], intervals: readonly Int
 }
 
 function addParsers(log: LogExpr): LogExpr {
-  const isMissing = ({ kind }: Stage) =>
-    !log.stages.some(
-      (stage) => stage.kind === kind && "extractions" in stage && stage.extractions.length === 0,
-    );
+  const isMissing = (parser: Stage) =>
+    !log.stages.some((stage) => printStage(stage) === printStage(parser));
   return { ...log, stages: [...log.stages, ...PARSERS.filter(isMissing)] };
 }
 
