@@ -38,6 +38,9 @@ const MTIME_SLACK_MS = 1000;
 const MAX_LINE_BYTES = 4 << 20;
 const NEWLINE = 10;
 
+/** How long after a rotation a program may still write to the previous file. */
+const REOPEN_MS = 60_000;
+
 /** A queue of recoveries, which run one at a time in the background. */
 export class CompressedRotations {
   readonly #deps: SourceDeps;
@@ -78,8 +81,12 @@ export class CompressedRotations {
 
   async #recover(recovery: Recovery, signal: AbortSignal): Promise<void> {
     const matched = new Map<CompressedFile, FilePosition>();
-    for (const position of recovery.positions) {
-      const file = await findFile(recovery, position, signal);
+    // At offset 0, the checksums would match every file, so such positions choose last.
+    for (const position of recovery.positions.toSorted((a, b) => b.offset - a.offset)) {
+      const file =
+        position.offset > 0
+          ? await findFile(recovery, position, signal)
+          : findUnreadFile(recovery, position, matched);
       if (signal.aborted) return;
       if (file !== undefined) matched.set(file, position);
       else
@@ -170,8 +177,6 @@ async function findFile(
   position: FilePosition,
   signal: AbortSignal,
 ): Promise<CompressedFile | undefined> {
-  // At offset 0, the checksums would match every file.
-  if (position.offset === 0) return undefined;
   const recent = candidates.filter(
     ({ modifiedMs }) => modifiedMs >= position.createdMs - MTIME_SLACK_MS,
   );
@@ -181,6 +186,23 @@ async function findFile(
     if (await matchesChecksums(file.path, position, signal).catch(() => false)) return file;
   }
   return undefined;
+}
+
+/** Returns the first rotation that was written to well after the log was created or emptied. */
+function findUnreadFile(
+  { name, candidates }: Recovery,
+  { createdMs, lastCopyCreatedMs }: FilePosition,
+  matched: ReadonlyMap<CompressedFile, unknown>,
+): CompressedFile | undefined {
+  if (createdMs === 0) return undefined;
+  const earliestMs = Math.max(createdMs, lastCopyCreatedMs) + REOPEN_MS;
+  return candidates.find(
+    (file) =>
+      file.modifiedMs > earliestMs &&
+      file.path.startsWith(name) &&
+      file.isInSameSeriesAs(file) &&
+      !matched.has(file),
+  );
 }
 
 async function matchesChecksums(

@@ -12,10 +12,12 @@ import {
   rmSync,
   statSync,
   unlinkSync,
+  utimesSync,
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { gzipSync } from "node:zlib";
 import { until } from "../../../adapters/runtime/bun/testing/until.ts";
 import { sleep, withHarness } from "../testing/harness.ts";
 
@@ -184,4 +186,17 @@ test("equal lines of one second stay distinct across runs, and get the same time
     await runAgentOnce({ scrape });
     const shifts = server.lines.map(({ time }) => Number(time - 1_000_000_000_000n));
     assert.deepEqual(shifts, [0, 1, 2, 3, 4, 5, 0, 1]);
+  }));
+
+test("a log that was empty at the stop is read from its compressed rotation, and an older one is not", () =>
+  withHarness(async ({ logPath, runAgentOnce, server }) => {
+    writeFileSync(`${logPath}.2.gz`, gzipSync("older\n"));
+    writeFileSync(logPath, "");
+    await runAgentOnce();
+    writeFileSync(`${logPath}.1.gz`, gzipSync("rotated\n"));
+    const anHourLater = new Date(Date.now() + 3_600_000);
+    utimesSync(`${logPath}.1.gz`, anHourLater, anHourLater);
+    writeFileSync(`${logPath}.new`, "current\n");
+    renameSync(`${logPath}.new`, logPath);
+    assert.deepEqual([await runAgentOnce(), server.received()], [[], ["rotated", "current"]]);
   }));
