@@ -14,7 +14,7 @@ import type { Meter } from "../../../core/ports/meter.ts";
 import type { RingName } from "../../../core/ports/ring.ts";
 import type { RpcHandlers, RpcListener } from "../../../core/ports/rpc.ts";
 import type { Route } from "../../../core/server/http/route.ts";
-import { PeerHistory } from "../../../core/server/roles/peer-history.ts";
+import { PeerHistory, type SeedStatus } from "../../../core/server/roles/peer-history.ts";
 import type { ClusterAccess, Rings } from "../../../core/server/roles/rings.ts";
 import {
   createClusterAccess,
@@ -66,7 +66,8 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
   let stores: RingStores | undefined;
   if (hasSharedRings) {
     const { openRingStores } = await import("./ring-stores.ts");
-    stores = await openRingStores(config, deps, mayStartAlone);
+    const onSeedStatus = (status: SeedStatus) => history?.noteSeeds(status);
+    stores = await openRingStores(config, { ...deps, onSeedStatus }, mayStartAlone);
   }
   const gossip = stores?.gossip;
   const rings = createRings(

@@ -24,12 +24,13 @@ import type { Config } from "../../../core/config/config.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { RingStore } from "../../../core/ports/ring.ts";
+import type { SeedStatus } from "../../../core/server/roles/peer-history.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { getClusterAuth } from "../auth/cluster-auth.ts";
 import { readGossipTls } from "./gossip-tls.ts";
 import { detectWildcardHost, formatHostPort, sortByAdvertisePreference } from "./member-address.ts";
-import { resolveSeeds } from "./seeds.ts";
+import { resolveSeeds, trackSeeds } from "./seeds.ts";
 
 export interface Gossip {
   /** This process as a participant in the gossip. */
@@ -45,6 +46,7 @@ export interface Gossip {
 export interface GossipDeps {
   readonly logger: Logger;
   readonly meter: Meter;
+  readonly onSeedStatus?: (status: SeedStatus) => void;
   /** Stops the attempts to join. */
   readonly signal: AbortSignal;
 }
@@ -167,7 +169,7 @@ const PRIVATE_IPV4 =
 async function joinCluster(
   config: Config,
   member: GossipMember,
-  { logger, signal, ownAddress }: GossipDeps & { readonly ownAddress: string },
+  { logger, signal, onSeedStatus, ownAddress }: GossipDeps & { readonly ownAddress: string },
 ): Promise<void> {
   const seeds = config.list("memberlist.join_members");
   if (seeds.length === 0) return;
@@ -177,7 +179,7 @@ async function joinCluster(
       if (addresses.length === 0 && failures.length > 0) throw failures[0];
       return addresses.filter((address) => address !== ownAddress);
     },
-    join: (addresses) => member.join(addresses),
+    join: trackSeeds(config, member, onSeedStatus),
     isMember: (address) => member.hasAliveMember(address),
     settings: {
       minBackoffMs: config.ms("memberlist.min_join_backoff"),

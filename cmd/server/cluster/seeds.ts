@@ -4,9 +4,11 @@
  */
 import { networkInterfaces } from "node:os";
 import { systemResolver } from "../../../adapters/cluster/dns/resolver.ts";
+import type { GossipMember } from "../../../core/cluster/memberlist/member.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { isLoopback, parseAddress } from "../../../core/lib/net/addresses.ts";
 import { findMembers } from "../../../core/lib/net/discovery.ts";
+import type { SeedStatus } from "../../../core/server/roles/peer-history.ts";
 
 const DEFAULT_PORT = 7946;
 
@@ -45,6 +47,30 @@ export async function includesPeer(config: Config, seeds: readonly string[]): Pr
       return true;
   }
   return false;
+}
+
+/**
+ * Returns a function that joins through seeds, and reports whether another process has been reached.
+ * A member may reach itself under another address, which does not count.
+ */
+export function trackSeeds(
+  config: Config,
+  member: Pick<GossipMember, "join" | "refusedBy">,
+  onStatus: ((status: SeedStatus) => void) | undefined,
+): (seeds: readonly string[]) => Promise<number> {
+  let hasJoined = false;
+  let attempts = 0;
+  return async (seeds) => {
+    const isOther = await Promise.all(seeds.map((seed) => includesPeer(config, [seed])));
+    const others = seeds.filter((_, index) => isOther[index]);
+    const own = seeds.filter((_, index) => !isOther[index]);
+    const [reached, reachedOwn] = await Promise.all([member.join(others), member.join(own)]);
+    hasJoined ||= reached > 0;
+    // A lookup that fails later does not make the other processes go away.
+    if (others.length > 0)
+      onStatus?.({ isCutOff: !hasJoined, refusedBy: member.refusedBy, attempts: ++attempts });
+    return reached + reachedOwn;
+  };
 }
 
 function isOwnAddress(config: Config, address: string): boolean {

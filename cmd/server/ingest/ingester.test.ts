@@ -16,6 +16,12 @@ const SETTINGS = {
   ingester: { wal: { flush_on_shutdown: false } },
 };
 
+/** Starts the first member with itself as its only seed. */
+async function startAlone(cluster: Awaited<ReturnType<typeof inProcessCluster>>): Promise<string> {
+  const seeds = (await cluster.load("write-0")).loaded.config.list("memberlist.join_members");
+  return await cluster.start("write-0", { memberlist: { join_members: seeds.slice(0, 1) } });
+}
+
 function pushOneLine(url: string): Promise<void> {
   return pushLines(url, { app: "shop" }, [[msToNs(Date.now()), "accepted while alone"]]);
 }
@@ -28,7 +34,7 @@ async function hasFlushed(clusterFolder: string): Promise<boolean> {
 
 test("a running ingester flushes when its first peer joins", async () => {
   await using cluster = await inProcessCluster(MEMBERS, SETTINGS);
-  await pushOneLine(await cluster.start("write-0"));
+  await pushOneLine(await startAlone(cluster));
   assert.equal(await hasFlushed(cluster.folder), false);
 
   await cluster.start("write-1");
@@ -37,7 +43,7 @@ test("a running ingester flushes when its first peer joins", async () => {
 
 test("an ingester that meets its first peer while starting flushes the replayed lines", async () => {
   await using cluster = await inProcessCluster(MEMBERS, SETTINGS);
-  await pushOneLine(await cluster.start("write-0"));
+  await pushOneLine(await startAlone(cluster));
   await cluster.stop("write-0");
   await cluster.start("write-1");
   assert.equal(await hasFlushed(cluster.folder), false);
@@ -76,4 +82,27 @@ test("with membership cluster, a new ingester neither serves nor is ready alone"
   await cluster.start("write-1", withMembership("cluster"));
   await until("there is a quorum", async () => !/quorum/.test(await fetchReadiness()));
   await until("pushes are accepted", () => isAccepted(url));
+});
+
+test("a new ingester that cannot join its seeds neither accepts lines nor answers without them", async () => {
+  await using cluster = await inProcessCluster(MEMBERS, SETTINGS);
+  const ingesterAndQuerier = { target: "all" };
+  const getStatuses = async (url: string) => ({
+    isAccepted: await isAccepted(url),
+    query: (await fetch(`${url}/loki/api/v1/labels`)).status,
+    readiness: await (await fetch(`${url}/ready`)).text(),
+  });
+  const early = await getStatuses(await cluster.start("write-1", ingesterAndQuerier));
+  assert.deepEqual([early.isAccepted, early.query >= 500], [false, true]);
+  assert.doesNotMatch(early.readiness, /refuses/);
+  await cluster.stop("write-1");
+
+  await cluster.start("write-0");
+  const mislabelled = { ...ingesterAndQuerier, memberlist: { cluster_label: "typo" } };
+  const url = await cluster.start("write-1", mislabelled);
+  await until("the refusal is reported", async () =>
+    /refuses this member.*cluster_label/.test((await getStatuses(url)).readiness),
+  );
+  const refused = await getStatuses(url);
+  assert.deepEqual([refused.isAccepted, refused.query >= 500], [false, true]);
 });

@@ -110,6 +110,10 @@ export class GossipMember {
     return reached.filter((isReached) => isReached).length;
   }
 
+  get refusedBy(): PeerAddress | undefined {
+    return this.#streams.refusedBy;
+  }
+
   broadcast(broadcast: Broadcast): void {
     this.#dispatch({ kind: "broadcast", broadcast });
   }

@@ -30,6 +30,8 @@ const MAX_STREAMS = 128;
 export class StreamExchange {
   readonly #deps: StreamExchangeDeps;
   #activeStreams = 0;
+  /** The last address that accepted a connection, but with which the exchange then failed. */
+  refusedBy: PeerAddress | undefined;
 
   constructor(deps: StreamExchangeDeps) {
     this.#deps = deps;
@@ -47,6 +49,9 @@ export class StreamExchange {
       const response = await readMessage(stream, this.#deps, { isResponse: true });
       if (response.kind === "error") throw new BadRequest(`${to} says: ${response.text}`);
       this.#mergeRemoteState(response, to);
+    }).catch((error) => {
+      this.refusedBy = to;
+      throw error;
     });
   }
 

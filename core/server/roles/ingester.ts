@@ -409,7 +409,7 @@ export class IngesterRole {
       clock,
       checksAllInstances: config.bool("ingester.lifecycler.readiness_check_ring_health"),
     });
-    return ringProblem ?? this.#replica?.getNotReadyReason();
+    return ringProblem ?? rings.history?.getNotReadyReason() ?? this.#replica?.getNotReadyReason();
   }
 }
 
