@@ -16,7 +16,7 @@ test("a WAL that has lost its last push fails queries until the loss is accepted
         text: await response.text(),
       }));
     const accept = async () =>
-      (await fetch(`${server.url}/ingester/accept_loss`, { method: "POST" })).text();
+      (await lokits(["compact", "accept-loss", "--addr", server.url])).stdout;
     try {
       await pushLines(server.url, { app: "a" }, [[timeNs - 1n, "kept"]]);
       const { size } = await stat(segment);
@@ -37,8 +37,11 @@ test("a WAL that has lost its last push fails queries until the loss is accepted
       assert.equal(doctor.code, 1);
       assert.match(doctor.stdout, /accept-loss/);
 
-      assert.match(await accept(), /^{"accepted":\[{"from":".+Z","tenants":\["fake"\]}\]}$/);
-      assert.equal(await accept(), '{"accepted":[]}');
+      assert.match(
+        await accept(),
+        /^wal +lines of fake from \S+Z up to \S+Z may be lost\naccepted/,
+      );
+      assert.match(await accept(), /has lost nothing/);
       assert.match((await query()).text, /"status":"success".*"kept"/);
     } finally {
       await server.stop("SIGKILL");

@@ -31,6 +31,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "cmd/agent/sources/kubernetes-apiserver.test.ts",
   "cmd/agent/sources/kubernetes.test.ts",
   "cmd/agent/sources/syslog.test.ts",
+  "cmd/cli/compact/accept-loss.test.ts",
   "cmd/cli/compact/bucket-tools.test.ts",
   "cmd/cli/completion/completion.test.ts",
   "cmd/cli/compare/compare.test.ts",
