@@ -51,7 +51,7 @@ export async function loadOverview(
   groupLabel: string,
   signal: AbortSignal,
 ): Promise<Overview> {
-  const labels = await fetchLabelNames(bounds, signal);
+  const labels = await fetchLabelNames({ ...bounds, strict: false }, signal);
   const names = groupLabel ? [groupLabel] : chooseServiceLabels(labels);
   const step = chooseStepSeconds(bounds, MAX_STEPS);
   const steps = createBars(bounds, secondsToNs(step));
