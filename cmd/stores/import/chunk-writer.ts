@@ -1,7 +1,7 @@
 /**
  * The last step of importing logs directly into a bucket: packs each stream's sorted rows into
- * chunks, uploads them, and then uploads the index that lists them. The index has one table per
- * day. A chunk never spans two tables, so queries for other days do not read it.
+ * chunks, uploads them, and then uploads the index that lists them. A chunk never spans two
+ * days, so it expires with its day, and queries for other days do not read it.
  */
 
 import { DEFAULT_INGESTER } from "../../../core/ingest/ingester/settings.ts";
@@ -34,10 +34,7 @@ const MAX_UNINDEXED_CHUNKS = 50_000;
 interface OpenChunk {
   readonly stream: StreamId;
   readonly builder: ChunkBuilder;
-  /**
-   * The exclusive end of the chunk's time range, in Unix nanoseconds. It is the start of the next
-   * index table.
-   */
+  /** The exclusive end of the chunk's day, in Unix nanoseconds. */
   readonly end: bigint;
 }
 
@@ -67,7 +64,7 @@ export class ChunkWriter {
       if (builder.rows === 0) builder.append(block, row++);
       while (row < end && builder.hasSpaceFor(block, row)) builder.append(block, row++);
       this.#openBytes += builder.memoryBytes - bytesBefore;
-      // Rows are left over if the chunk is full or has reached the end of its index table.
+      // Rows are left over if the chunk is full or has reached the end of its day.
       if (row < block.rows) await this.#startUpload(openChunk);
     }
     if (this.#openBytes > MAX_OPEN_BYTES) await this.#flushLargest();
@@ -123,7 +120,6 @@ export class ChunkWriter {
     const { schema, codecs } = this.#deps;
     const { chunkBlockSize: blockSize, chunkTargetSize: targetSize } = DEFAULT_INGESTER;
     const period = periodAt(schema, nsToMs(time));
-    const tableMs = period?.tableMs ?? DAY_MS;
     const builder = new ChunkBuilder({
       format: getChunkFormat(period),
       encoding: ENCODINGS.zstd,
@@ -131,7 +127,7 @@ export class ChunkWriter {
       targetSize,
       codecs,
     });
-    const end = msToNs((Math.floor(nsToMs(time) / tableMs) + 1) * tableMs);
+    const end = msToNs((Math.floor(nsToMs(time) / DAY_MS) + 1) * DAY_MS);
     const openChunk = { stream, builder, end };
     this.#openChunks.set(stream, openChunk);
     return openChunk;

@@ -1,6 +1,6 @@
 /**
  * Applies retention and deletes to one tenant's index in one table. Each chunk is kept, dropped, or
- * rewritten without the deleted lines. Chunks are not deleted here, only "marked" for a later sweep.
+ * rewritten without the deleted lines or the lines of other days. Chunks are not deleted here, only "marked" for a later sweep.
  *
  * The write order is crash-safe: mark the dropped and the new chunks, save the delete progress,
  * upload the new chunks, upload the new index file, delete the old index files. An index therefore
@@ -35,6 +35,7 @@ import {
   type SizeCutoff,
 } from "./marks.ts";
 import type { RemovalStats } from "./removal-stats.ts";
+import { needsSlicing, sliceChunk } from "./slice-chunk.ts";
 import { maxPendingUploadBytes } from "./task-memory.ts";
 
 interface ExpireDeps extends IndexDeps {
@@ -91,7 +92,7 @@ export async function expireTenant(job: TenantTable, deps: ExpireDeps): Promise<
     deps.signal?.throwIfAborted();
     deps.checkTime?.();
     const wait = rewriter.processSeries(series.labels, series.fingerprint, series.chunks);
-    // Only deletes read chunks, so retention alone avoids an await per series.
+    // Few series have chunks to read, and the others need no await.
     if (wait !== undefined) await wait;
   }
   return await rewriter.finish();
@@ -135,15 +136,18 @@ class TenantIndexRewriter {
     // If the whole table has expired, a chunk that extends into the next table stays indexed there.
     const isTableExpired = table.throughMs < cutoffMs;
     const kept: ChunkRef[] = [];
-    const matched: ChunkRef[] = [];
+    const rewrites: (() => Promise<ChunkRef | undefined>)[] = [];
     for (const ref of chunks) {
       if (ref.throughMs < cutoffMs) this.#unindexAndCount(reason, fingerprint, ref);
       else if (isTableExpired && ref.throughMs > table.throughMs)
         this.#unindex(reason, fingerprint, ref);
-      else if (this.#filter?.forChunk(labels, ref) !== undefined) matched.push(ref);
+      else if (this.#filter?.forChunk(labels, ref) !== undefined)
+        rewrites.push(() => this.#withoutDeleted(labels, fingerprint, ref));
+      else if (needsSlicing(ref, cutoffMs, this.#deps.schema))
+        rewrites.push(() => this.#withoutOtherDays(reason, fingerprint, ref, cutoffMs));
       else kept.push(ref);
     }
-    if (matched.length > 0) return this.#applyDeletes(labels, fingerprint, kept, matched);
+    if (rewrites.length > 0) return this.#rewrite(labels, fingerprint, kept, rewrites);
     this.#keep(labels, fingerprint, kept);
     return this.#marks.length >= MAX_MARKS_PER_FILE ? this.#flush() : undefined;
   }
@@ -173,14 +177,14 @@ class TenantIndexRewriter {
     return { action: isEmpty ? "deleted" : "modified", dropped: this.#dropped, oldestMs };
   }
 
-  async #applyDeletes(
+  async #rewrite(
     labels: Labels,
     fingerprint: bigint,
     kept: ChunkRef[],
-    matched: readonly ChunkRef[],
+    rewrites: readonly (() => Promise<ChunkRef | undefined>)[],
   ): Promise<void> {
-    for (const ref of matched) {
-      const replacement = await this.#withoutDeleted(labels, fingerprint, ref);
+    for (const rewrite of rewrites) {
+      const replacement = await rewrite();
       if (replacement !== undefined) kept.push(replacement);
       if (
         this.#pendingBytes >= maxPendingUploadBytes(this.#deps) ||
@@ -244,17 +248,52 @@ class TenantIndexRewriter {
     const newRef = rewritten.ref;
     // The remaining lines may all fall in an adjacent table, which also references the old chunk.
     if (newRef.throughMs < table.fromMs || newRef.fromMs > table.throughMs) return undefined;
+    return this.#create(labels, fingerprint, rewritten);
+  }
+
+  /** Like `#withoutDeleted`, for a long chunk whose first lines have expired. */
+  async #withoutOtherDays(
+    reason: MarkReason & { labels: Labels },
+    fingerprint: bigint,
+    ref: ChunkRef,
+    cutoffMs: number,
+  ): Promise<ChunkRef | undefined> {
+    const { tenant, table } = this.#job;
+    const { chunks, logger, dryRun } = this.#deps;
+    // The table in which retention ends counts the expired lines of the whole chunk.
+    const isCounting = table.fromMs <= cutoffMs;
+    if (dryRun && !isCounting) return ref;
+    const location = { tenant, fingerprint, ref };
+    try {
+      const { slice, countEarlierLines } = await sliceChunk(location, table, this.#deps);
+      const isKept = slice !== undefined && slice.ref.throughMs >= cutoffMs;
+      const lines = isCounting
+        ? (await countEarlierLines()) + (isKept ? 0 : (slice?.ref.entries ?? 0))
+        : 0;
+      if (lines > 0) this.#unindexAndCount(reason, fingerprint, ref, lines);
+      else this.#unindex(reason, fingerprint, ref);
+      return isKept ? this.#create(reason.labels, fingerprint, slice) : undefined;
+    } catch (error) {
+      if (!(error instanceof Corrupt || isObjectRefused(error))) throw error;
+      logger.log("warn", "chunk keeps its expired lines until its last line expires", {
+        key: chunks.formatKey(location),
+        err: error.message,
+      });
+      return ref;
+    }
+  }
+
+  #create(
+    labels: Labels,
+    fingerprint: bigint,
+    { ref, object }: Pick<StoredChunk, "ref" | "object">,
+  ): ChunkRef {
+    const { tenant } = this.#job;
     // The new chunk is marked too, so that the sweep deletes it if a crash leaves it unindexed.
-    this.#marks.push({ tenant, fingerprint, ...newRef, reason: CREATED });
-    this.#pendingChunks.push({
-      tenant,
-      labels,
-      fingerprint,
-      ref: newRef,
-      object: rewritten.object,
-    });
-    this.#pendingBytes += rewritten.object.length;
-    return newRef;
+    this.#marks.push({ tenant, fingerprint, ...ref, reason: CREATED });
+    this.#pendingChunks.push({ tenant, labels, fingerprint, ref, object });
+    this.#pendingBytes += object.length;
+    return ref;
   }
 
   #keep(labels: Labels, fingerprint: bigint, kept: readonly ChunkRef[]): void {

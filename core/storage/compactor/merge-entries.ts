@@ -9,7 +9,8 @@ import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { Block } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { nsToMs, nsToMsCeil } from "../../model/time.ts";
+import { DAY_MS } from "../../model/schema.ts";
+import { msToNs, nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import { ChunkBuilder, type ChunkOptions } from "../chunk/builder.ts";
 import { type ChunkTable, readBlock, readSymbols, readTable } from "../chunk/decode.ts";
@@ -82,6 +83,8 @@ export class ChunkEncoder {
   readonly #chunks: MergedChunk[] = [];
   #builder: ChunkBuilder;
   #lastTime: bigint | undefined;
+  /** A chunk expires with its last line, so it spans at most a day. */
+  #endTime = 0n;
 
   constructor(originals: readonly Omit<DecodedChunk, "blocks">[], options: EncodeOptions) {
     const { object, table } = originals.at(-1)!;
@@ -95,10 +98,11 @@ export class ChunkEncoder {
     for (let row = 0; row < block.rows; row++) {
       // Entries with one timestamp stay in one chunk, which keeps their order.
       if (
-        !this.#builder.hasSpaceFor(block, row) &&
+        (!this.#builder.hasSpaceFor(block, row) || block.times[row]! >= this.#endTime) &&
         block.times[row] !== (row > 0 ? block.times[row - 1] : this.#lastTime)
       )
         await this.#closeChunk();
+      if (this.#builder.rows === 0) this.#endTime = block.times[row]! + msToNs(DAY_MS);
       this.#builder.append(block, row);
       if ((row + 1) % ROWS_PER_YIELD === 0) await this.#options.pacer.step();
     }

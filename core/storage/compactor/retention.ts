@@ -278,6 +278,9 @@ class TableVisit {
       unconfirmedCutoffs(tenant)?.latestMs ?? -Infinity,
     );
     if (this.#table.fromMs < latestMs) return true;
+    // A long chunk is also in later tables. Lines that are not compacted yet wait for the next pass.
+    const compacted = boundsFromFileNames(this.#table, { ...files, multiTenantFiles: [] }, tenant);
+    if (Number.isFinite(compacted.fromMs) && compacted.fromMs < latestMs) return true;
     const { fromMs, throughMs } = boundsFromFileNames(this.#table, files, tenant);
     return this.#options.deletes?.getFilter(tenant, fromMs, throughMs) !== undefined;
   }
