@@ -1,6 +1,6 @@
 /** Tests the default server on buckets that Loki wrote. */
 import assert from "node:assert/strict";
-import { cpSync, existsSync, renameSync } from "node:fs";
+import { cpSync, existsSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -80,13 +80,50 @@ for (const [recording, indexFolder, lines] of [
     }));
 }
 
-test("an explicit retention period applies to Loki's bucket, after a warning with the amount", () =>
+test("retention leaves Loki's bucket alone until it is confirmed, and warns with the amount", () =>
   inFolder(async (cwd) => {
-    cpSync(join(GOLDEN, "buckets/v13-snappy"), join(cwd, "bucket"), { recursive: true });
+    const bucket = join(cwd, "bucket");
+    cpSync(join(GOLDEN, "buckets/v13-snappy"), bucket, { recursive: true });
+    const keys = await listKeys(new DiskObjectStore(bucket), "");
     await withServer(cwd, ["--retention=2d"], async (server) => {
-      await waitForLog(server, "applied retention");
-      assert.match(server.log(), /will delete these lines.* lines=900 .*applied retention/s);
+      await waitForLog(server, "will delete these lines");
+      assert.match(server.log(), /will delete these lines.* lines=900 .*retention-confirm/);
+      await sleep(500);
     });
+    assert.ok(keys.every((key) => existsSync(join(bucket, key))));
+    await withServer(cwd, ["--retention=2d", "-compactor.retention-confirm"], async (server) => {
+      await waitForLog(server, "applied retention");
+      await until("the lines are gone", async () => !existsSync(join(bucket, "index/index_19658")));
+    });
+  }));
+
+test("neither a handover, Loki's file nor a pass of the command confirms retention", () =>
+  inFolder(async (cwd) => {
+    const period = `{from: 2020-01-01, store: tsdb, object_store: filesystem, schema: v13, index: {prefix: index_, period: 24h}}`;
+    const file = `{auth_enabled: false, common: {path_prefix: data, replication_factor: 1, ring: {kvstore: {store: inmemory}}}, storage_config: {filesystem: {directory: bucket}},
+ compactor: {retention_enabled: true, compaction_interval: 100ms}, limits_config: {retention_period: 48h}, schema_config: {configs: [${period}]}}`;
+    writeFileSync(join(cwd, "loki.yaml"), file);
+    const compact = (...flags: string[]) =>
+      lokits(["compact", "--store=bucket", ...flags], { cwd });
+    const waitForPass = (server: RunningServer) => waitForLog(server, "applied retention");
+    const firstContacts = [
+      () => withServer(cwd, ["--retention=2d", "-compactor.take-over-bucket"], waitForPass),
+      async () => {
+        const server = await startServer(["-config.file=loki.yaml"], { cwd });
+        await waitForPass(server).finally(() => server.stop());
+      },
+      () => compact(),
+      async () => {},
+    ];
+    for (const run of firstContacts) {
+      for (const name of ["bucket", "data", "lokits-data"])
+        rmSync(join(cwd, name), { recursive: true, force: true });
+      cpSync(join(GOLDEN, "buckets/v13-snappy"), join(cwd, "bucket"), { recursive: true });
+      await run();
+      assert.equal((await compact("--config.file=loki.yaml")).code, 4);
+      const { stdout } = await compact("--config.file=loki.yaml", "--confirm");
+      assert.match(stdout, /retention: 900 lines/);
+    }
   }));
 
 for (const writer of ["a server", "lokits ingest"]) {

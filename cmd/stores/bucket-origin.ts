@@ -8,11 +8,14 @@ import type { DetectedPeriod } from "../../core/config/default-server.ts";
 import { decodeVersionedJson, encodeVersionedJson } from "../../core/lib/bytes/versioned-json.ts";
 import { Corrupt } from "../../core/model/errors.ts";
 import type { CallOptions, ObjectStore } from "../../core/ports/object-store.ts";
+import type { IndexLocation } from "../../core/storage/compactor/compact-table.ts";
 import {
   LEASE_PREFIX,
   RETENTION_POLICY_KEY,
   STATE_PREFIX,
 } from "../../core/storage/compactor/keys.ts";
+import { requireConfirmation } from "../../core/storage/compactor/retention-policy.ts";
+import { IDENTITY_PREFIX } from "../../core/storage/store/identity.ts";
 import { NEW_SCHEMA } from "../../core/storage/store/index/discover-schema.ts";
 import { listSegments } from "../../core/storage/store/segments/files.ts";
 import { SEGMENTS_PREFIX } from "../../core/storage/store/segments/keys.ts";
@@ -66,7 +69,9 @@ export async function inspectBucket(
   }
   const isForeign =
     recorded !== undefined ||
-    (tables.length > 0 && !isCompacted && !(await isWrittenByLokits(objects, indexPrefix)));
+    (tables.length > 0 &&
+      !isCompacted &&
+      !(await isWrittenByLokits({ objects, store: objects, prefix: indexPrefix })));
   // Earlier releases wrote the default tables into any bucket, and their lines must stay visible.
   const hasDefaultTables =
     indexPrefix === store.indexPrefix && tables.some((name) => tableNamed(NEW_SCHEMA, name));
@@ -123,17 +128,36 @@ async function findIndexPrefix(objects: ObjectStore): Promise<string | undefined
 }
 
 /**
- * Recognizes a bucket that lokits has written but never compacted. A server names its index files as
- * Loki does, but also stores index segments for their days.
+ * Makes retention wait for confirmation in the stores that another program wrote. Call it before a
+ * compactor's first work, which leaves no sign of who wrote them.
  */
-async function isWrittenByLokits(objects: ObjectStore, prefix: string): Promise<boolean> {
+export async function protectForeignData(locations: readonly IndexPlace[]): Promise<void> {
+  for (const location of locations) {
+    const { objects } = location;
+    if (!(await isCompactedByLokits(objects)) && !(await isWrittenByLokits(location)))
+      await requireConfirmation(objects);
+  }
+}
+
+type IndexPlace = Pick<IndexLocation, "objects" | "store" | "prefix">;
+
+/**
+ * Recognizes a bucket that lokits has written but never compacted. A server names its index files as
+ * Loki does, but gives the store an identity before it uploads any, and stores index segments for
+ * their days.
+ */
+async function isWrittenByLokits({ objects, store, prefix }: IndexPlace): Promise<boolean> {
   const days = new Set((await listSegments(SEGMENTS_PREFIX, { objects })).map(({ day }) => day));
-  for await (const { key } of objects.list(prefix)) {
+  let firstUseMs = Infinity;
+  for await (const { modifiedMs = Infinity } of store.list(IDENTITY_PREFIX))
+    firstUseMs = Math.min(firstUseMs, modifiedMs);
+  for await (const { key, modifiedMs = 0 } of store.list(prefix)) {
     const { table = "", file = "" } = parseIndexKey(prefix, key) ?? {};
     if (table === DELETE_REQUESTS) return false;
     const name = parseFileName(file);
     if (name === undefined) continue;
     if (name.kind !== "ingester") return false;
+    if (modifiedMs > firstUseMs) continue;
     if (!OWN_UPLOADER.test(name.node) && !days.has(tableNumber(table) ?? Number.NaN)) return false;
   }
   return true;

@@ -27,6 +27,7 @@ import {
 } from "../../server/compactor/deletes.ts";
 import { createCliFlushBarrier } from "../../server/compactor/flush-barrier.ts";
 import { buildCheckedSettings } from "../../server/config.ts";
+import { protectForeignData } from "../../stores/bucket-origin.ts";
 import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
 import { createServerBuckets, openWritableBuckets } from "../../stores/open-buckets.ts";
 import { createCliSegmentSettings } from "../../stores/segment-settings.ts";
@@ -78,7 +79,8 @@ const args: ArgsDef = {
   },
   confirm: {
     type: "boolean",
-    description: "Apply retention that is shorter than before, or after a jump of the clock",
+    description:
+      "Apply retention that is shorter than before, to another program's logs, or after a jump of the clock",
   },
   streams: {
     type: "string",
@@ -178,6 +180,7 @@ export async function runWithLease<T>(
   options: LeasedOptions,
   work: (passOptions: PassOptions) => Promise<T>,
 ): Promise<T | undefined> {
+  await protectForeignData(options.locations);
   let result: T | undefined;
   const leaseOptions = { ...options, holder: createLeaseHolderId() };
   const otherLease = await withLease(leaseOptions, async (passOptions) => {

@@ -1,13 +1,18 @@
 /**
- * Keeps a default server's compactor out of another program's bucket, until the operator hands the
- * bucket over or sets a retention limit.
+ * Keeps the compactor from deleting another program's logs without confirmation. A default server
+ * does not change such a bucket at all, until the operator hands it over or confirms its retention.
  */
 import type { Tenant } from "../../../core/model/tenant.ts";
 import { type Logger, NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { NOOP_METER } from "../../../core/ports/meter.ts";
 import { type PassOptions, runRetention } from "../../../core/storage/compactor/pass.ts";
 import { getRetentionRules } from "../../../core/storage/deletes/retention-cutoffs.ts";
-import { inspectBucket, isCompactedByLokits, readOrigin } from "../../stores/bucket-origin.ts";
+import {
+  inspectBucket,
+  isCompactedByLokits,
+  protectForeignData,
+  readOrigin,
+} from "../../stores/bucket-origin.ts";
 import type { PeriodStore } from "../../stores/store-config.ts";
 import type { AppSettings } from "../config.ts";
 
@@ -19,34 +24,41 @@ export function createTakeoverCheck(
 ): (options: PassOptions, isPass: boolean) => Promise<boolean> {
   let owner = bucketOwner;
   let hasWarned = false;
+  let isProtected = false;
   return async (options, isPass) => {
     if (owner === "unknown") {
       const { isForeign } = await inspectBucket(store, await readOrigin(store.objects));
       owner = isForeign ? "other" : "lokits";
     }
-    if (owner === "lokits") return true;
-    const hasRetention = hasRetentionLimit(options);
-    if (hasRetention && !hasWarned) await warnOfRemovals(options, logger);
-    hasWarned ||= hasRetention;
-    // Any work makes the bucket ours for good, so the operator has until the first pass to react.
-    const isHandedOver =
-      (hasRetention && isPass) || loaded.config.bool("compactor.take_over_bucket");
-    if (isHandedOver || (await isCompactedByLokits(store.objects))) {
+    if (owner === "other") {
+      const hasRetention = hasRetentionLimit(options);
+      // Any work makes the bucket ours for good, so the operator has until the first pass to react.
+      const isHandedOver =
+        (hasRetention && isPass && options.retention.confirmsOnce) ||
+        loaded.config.bool("compactor.take_over_bucket") ||
+        (await isCompactedByLokits(store.objects));
+      if (!isHandedOver) {
+        if (!hasWarned)
+          await (hasRetention ? warnOfRemovals(options, logger) : warnOfOwner(logger));
+        hasWarned = true;
+        return false;
+      }
       owner = "lokits";
-      return true;
     }
-    if (!hasWarned) {
-      logger.log(
-        "warn",
-        "another program wrote this bucket: lokits serves its lines, but compacts and deletes nothing",
-        {
-          hint: "to hand it over, stop Loki's compactor and start lokits once with -compactor.take-over-bucket",
-        },
-      );
-    }
-    hasWarned = true;
-    return false;
+    if (!isProtected) await protectForeignData(options.locations);
+    isProtected = true;
+    return true;
   };
+}
+
+function warnOfOwner(logger: Logger): void {
+  logger.log(
+    "warn",
+    "another program wrote this bucket: lokits serves its lines, but compacts and deletes nothing",
+    {
+      hint: "to hand it over, stop Loki's compactor and start lokits once with -compactor.take-over-bucket",
+    },
+  );
 }
 
 /** `retention_enabled` alone does not count, because the Helm chart always sets it. */
@@ -71,11 +83,11 @@ async function warnOfRemovals(
   });
   logger.log(
     "warn",
-    "another program wrote this bucket: the first compaction will rewrite it, and retention will delete these lines",
+    "another program wrote this bucket: once retention is confirmed, lokits will rewrite it and will delete these lines",
     {
       ...report?.removals.total,
       ...(report?.failures.length && { unreadable_tables: report.failures.length }),
-      hint: "to leave the bucket alone, stop lokits now and start it without a retention limit",
+      hint: "to confirm, stop Loki's compactor and start lokits once with -compactor.retention-confirm",
     },
   );
 }

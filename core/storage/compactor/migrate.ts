@@ -27,6 +27,7 @@ import { openChunk } from "../repair/open-chunk.ts";
 import { reencode } from "../repair/reencode.ts";
 import { ChunkRefTable } from "../repair/ref-table.ts";
 import { prepareStrayChunk } from "../repair/stray-chunk.ts";
+import { readClaims } from "../store/upload-claims.ts";
 import { appliesToMark } from "./evidence.ts";
 import { findForeignIndex } from "./foreign-index.ts";
 import { RETENTION_POLICY_KEY } from "./keys.ts";
@@ -133,6 +134,7 @@ class Migration implements CopyWriter {
   readonly #units = new Map<string, Unit>();
   #oldestOrphanMs: number | undefined;
   #skipped = 0;
+  #isClaimed: (name: ChunkName) => boolean = () => false;
 
   constructor(options: MigrateOptions, requests: readonly DeleteRequest[]) {
     // Without digests, a checkpoint does not show that its units are complete.
@@ -152,6 +154,7 @@ class Migration implements CopyWriter {
         throw new Corrupt(`a delete request of ${tenant} cannot be applied: ${problems[0]}`);
     try {
       await this.#copy.checkSource();
+      this.#isClaimed = await readClaims(this.#options.indexes);
       await this.#copy.copyData();
       await this.#copy.copyIdentity();
     } catch (error) {
@@ -172,14 +175,16 @@ class Migration implements CopyWriter {
     return isSelected(name, this.#options);
   }
 
-  async selectsOrphan(modifiedMs: number): Promise<boolean> {
+  async selectsOrphan(name: ChunkName, modifiedMs: number): Promise<boolean> {
     const options = this.#options;
     this.#oldestOrphanMs ??=
       options.ignoresOrphans || (await findForeignIndex(options)) !== undefined
         ? Infinity
         : await findTakeoverMs({ ...options, dryRun: true });
-    if (modifiedMs < this.#oldestOrphanMs) this.#skipped++;
-    return modifiedMs >= this.#oldestOrphanMs;
+    // An unclaimed chunk may be another program's. If it is ours, its lines are indexed or in a WAL.
+    const isOwn = modifiedMs >= this.#oldestOrphanMs && this.#isClaimed(name);
+    if (!isOwn) this.#skipped++;
+    return isOwn;
   }
 
   beginTable(table: SourceTable): (name: ChunkName) => boolean {

@@ -23,6 +23,8 @@ function setUp() {
     bucket.uploadIndex = async () => {};
     const lines = texts.map((line, index) => ({ timeMs: DAY_0 + DAY_MS - 1 + index, line }));
     await env.storeChunks([{ tenant: "t", labels: { app: "a" }, lines }], bucket);
+    // The writer lives long enough to claim the chunk.
+    await env.clock.advance(1000);
     return upload;
   };
   /** Advances the clock, runs a compactor pass and returns the indexed lines. */
@@ -85,7 +87,7 @@ test("an orphan that a processed request missed is indexed without the deleted l
   const { tenant, id } = (await env.requests.list())[0]!;
   // Marks part 0 of the request as processed without removing anything.
   await env.requests.process(tenant, id, 0, {
-    processedMs: NOW + 1,
+    processedMs: env.clock.nowMs() + 1,
     linesMatched: 0,
     linesRemoved: 0,
     chunksRemoved: 0,
@@ -158,4 +160,49 @@ test("chunks that Loki wrote after its last upload of delete requests are left a
   await storeOrphan("written by lokits");
   await env.clock.advance(2 * DAY_MS);
   assert.equal((await runPass(env.passOptions())).orphans, 1);
+});
+
+test("the chunks of another index are neither indexed nor deleted, even with our labels", async () => {
+  const { env, runPassAfterHours, requestSecretDeletion } = setUp();
+  const store = (target: CompactorTestEnv, ...texts: string[]) => {
+    const lines = texts.map((line, index) => ({ timeMs: DAY_0 + index, line }));
+    return target.storeChunks([{ tenant: "t", labels: { app: "a" }, lines }]);
+  };
+  const other = new CompactorTestEnv({ nowMs: NOW });
+  await store(env, "one", "two");
+  await store(other, "their-secret", "theirs");
+  const [key] = await other.chunkKeys();
+  await env.objects.put(key!, (await other.objects.get(key!))!);
+  await requestSecretDeletion();
+  env.setLimits("t", { retentionPeriodMs: 5 * DAY_MS });
+  assert.deepEqual(await runPassAfterHours(25), ["one", "two"]);
+  assert.deepEqual(await runPassAfterHours(240), []);
+  assert.deepEqual(await env.chunkKeys(), [key]);
+});
+
+test("an unclaimed orphan is ours if its lines were flushed again", async () => {
+  const { env, storeOrphan, runPassAfterHours, requestSecretDeletion, anyChunkHasSecret } = setUp();
+  await storeOrphan("secret", "other");
+  for await (const { key } of env.objects.list("lokits/uploads/")) await env.objects.delete(key);
+  const lines = ["secret", "other", "third"].map((line, index) => ({
+    timeMs: DAY_0 + DAY_MS - 1 + index,
+    line,
+  }));
+  await env.storeChunks([{ tenant: "t", labels: { app: "a" }, lines }]);
+  await requestSecretDeletion();
+  assert.deepEqual(await runPassAfterHours(25), ["other", "third"]);
+  assert.equal(await anyChunkHasSecret(), false);
+});
+
+test("a claim is removed by its index upload, or else by the compactor", async () => {
+  const { env, storeOrphan, runPassAfterHours } = setUp();
+  const countClaims = async () => (await env.objects.folders("lokits/uploads/")).objects.length;
+  const upload = await storeOrphan("one");
+  assert.equal(await countClaims(), 1);
+  await upload();
+  await env.clock.advance(1);
+  assert.equal(await countClaims(), 0);
+  await storeOrphan("two");
+  assert.deepEqual(await runPassAfterHours(8 * 24), ["one", "two"]);
+  assert.equal(await countClaims(), 0);
 });

@@ -3,16 +3,19 @@
  * therefore cannot see. An ingester leaves one if it crashes between uploading a chunk and its
  * index. Indexing an orphan is safe even if another chunk has its lines, since queries deduplicate.
  *
- * This file decides which orphans to leave alone. orphan-search.ts finds
- * them, and orphan-indexing.ts indexes them.
+ * This file decides which orphans to leave alone. orphan-search.ts finds them, orphan-ownership.ts
+ * tells ours from another program's, and orphan-indexing.ts indexes them.
  */
 
+import { DAY_MS } from "../../model/schema.ts";
+import { removeClaims } from "../store/upload-claims.ts";
 import type { Table } from "../tsdb/table.ts";
 import { listSchemaTables } from "./compact-table.ts";
 import type { DeleteRun } from "./delete-run.ts";
 import { findForeignIndex } from "./foreign-index.ts";
 import { findTakeoverMs } from "./loki-takeover.ts";
 import { indexOrphans, type OrphanIndexingOptions } from "./orphan-indexing.ts";
+import { selectOwnOrphans } from "./orphan-ownership.ts";
 import { ScanProgress } from "./orphan-scan-progress.ts";
 import { findOrphans, type Orphan } from "./orphan-search.ts";
 import { recoverMarkedChunks } from "./restore-chunks.ts";
@@ -27,6 +30,8 @@ export interface OrphanOptions extends OrphanIndexingOptions {
  * The minimum age of an orphan. A younger chunk's index is probably still waiting to be uploaded.
  */
 export const ORPHAN_AGE_MS = 3_600_000;
+/** By this age, several scans have seen the chunks of a claim. */
+const CLAIM_AGE_MS = 7 * DAY_MS;
 /** Orphans per index upload. */
 const BATCH_SIZE = 10_000;
 
@@ -54,6 +59,8 @@ export async function recoverOrphans(
     });
   }
   await progress.save();
+  for (const { store } of progress.isFinished ? options.indexes : [])
+    await removeClaims(store, options.clock.nowMs() - CLAIM_AGE_MS);
   const restored =
     progress.startAfter === undefined ? await recoverMarkedChunks(newestMs, options) : 0;
   return { count: count + restored, isFinished: progress.isFinished };
@@ -76,6 +83,7 @@ async function scanAndRecover(
 ): Promise<number> {
   const { logger } = options;
   let count = 0;
+  let foreignCount = 0;
   await withTaskMemory(options, async (memory) => {
     for await (const batch of filterIntoBatches(findOrphans(options, memory), shouldRecover)) {
       const folder = await findForeignIndex(options);
@@ -85,9 +93,17 @@ async function scanAndRecover(
         });
         break;
       }
-      count += await indexOrphans(batch, options);
+      const own = await selectOwnOrphans(batch, options);
+      foreignCount += batch.length - own.length;
+      count += await indexOrphans(own, options);
     }
   });
+  if (foreignCount > 0) {
+    logger.log("warn", "unindexed chunks are left alone: they may be another program's", {
+      count: foreignCount,
+      hint: "lokits compact verify lists them; if they are yours, lokits compact rebuild indexes them",
+    });
+  }
   if (count > 0) logger.log("info", "recovered orphaned chunks", { count });
   return count;
 }

@@ -79,6 +79,13 @@ const NO_TENANT = "" as Tenant;
 
 const KEEP_FOREVER: RetentionRules = { periodMs: 0, streams: [] };
 
+const KEEP_ALL_POLICY: AppliedPolicy = {
+  tenants: new Map(),
+  defaults: KEEP_FOREVER,
+  sizeBytes: 0,
+  hadConfirmSetting: false,
+};
+
 const RETENTION_DISABLED: RetentionPlan = {
   enforced: () => KEEP_ALL,
   unconfirmed: () => undefined,
@@ -208,12 +215,7 @@ export async function recordKeepAll(
   { confirmsOnce = false }: ConfiguredRetention,
   logger: Logger,
 ): Promise<void> {
-  const policy = {
-    tenants: new Map(),
-    defaults: KEEP_FOREVER,
-    sizeBytes: 0,
-    hadConfirmSetting: confirmsOnce,
-  };
+  const policy = { ...KEEP_ALL_POLICY, hadConfirmSetting: confirmsOnce };
   try {
     const previous = await readAppliedPolicy(store);
     if (previous === undefined || !isSamePolicy(previous, policy))
@@ -223,6 +225,11 @@ export async function recordKeepAll(
       logger.log("warn", "failed to record that all logs are kept", { err: error });
     else if (!(error instanceof Corrupt)) throw error;
   }
+}
+
+/** Makes the first retention of a bucket without a record wait for confirmation. */
+export async function requireConfirmation(store: ObjectStore): Promise<void> {
+  await writeAppliedPolicy(store, KEEP_ALL_POLICY);
 }
 
 export interface PolicyInForceDeps {
@@ -272,7 +279,8 @@ export async function readPolicyInForce(
 }
 
 // Stores the last applied retention policy in the bucket, so that a shortened period cannot delete
-// data without confirmation. A bucket with no record accepts the configured policy, as Loki does.
+// data without confirmation. A bucket with no record accepts the configured policy, so one that
+// another program wrote gets a record before its first pass.
 
 interface AppliedPolicy {
   /** The rules of tenants that had data or overrides. */

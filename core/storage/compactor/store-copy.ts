@@ -47,7 +47,7 @@ export interface CopyWriter {
   selectsObject(key: string): boolean;
   selectsChunk(name: ChunkName): boolean;
   /** Whether to copy a selected chunk that is neither indexed nor marked. */
-  selectsOrphan(modifiedMs: number): Promise<boolean>;
+  selectsOrphan(name: ChunkName, modifiedMs: number): Promise<boolean>;
   /** Called for each attempt to copy a table. Returns whether a chunk is in the target already. */
   beginTable(table: SourceTable): (name: ChunkName) => boolean;
   putObject(key: string, bytes: Uint8Array): Promise<void>;
@@ -263,7 +263,7 @@ export class StoreCopy {
         if (
           isLeftOver(name) &&
           marked.find(name) === undefined &&
-          (await writer.selectsOrphan(this.#modifiedMs[row]!))
+          (await writer.selectsOrphan(name, this.#modifiedMs[row]!))
         )
           orphans.push(name);
       }

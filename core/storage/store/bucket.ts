@@ -41,6 +41,7 @@ import { type CatalogSettings, SegmentCatalog } from "./segments/catalog.ts";
 import { SegmentWriter } from "./segments/writer.ts";
 import type { ChunkLocation, ChunkSink, IndexEntry, StoredChunk } from "./sink.ts";
 import { StoreSource } from "./store-source.ts";
+import { UploadClaims } from "./upload-claims.ts";
 
 export interface SegmentSettings extends CatalogSettings {
   /** Starts building an index segment. If omitted, segments are read but never written. */
@@ -102,6 +103,7 @@ export class Bucket implements ChunkSink {
   readonly segmentWriter: SegmentWriter | undefined;
   readonly #options: BucketOptions;
   readonly #head = new IndexHead();
+  readonly #claims: UploadClaims;
   readonly #ownsPeriod = (period: SchemaPeriod) => this.#options.periods?.has(period) ?? true;
   readonly #ownedRanges: readonly ReturnType<typeof periodRange>[];
   #lastUploadSeconds = 0;
@@ -121,6 +123,8 @@ export class Bucket implements ChunkSink {
     this.measureDisk = options.measureDisk;
     this.indexObjects = options.indexObjects ?? objects;
     this.indexPrefix = options.indexPrefix;
+    const index = { store: this.indexObjects, prefix: this.indexPrefix };
+    this.#claims = new UploadClaims(index, clock, options.uploader);
 
     const forQueries = (store: ObjectStore) => (options.failFast ? failFastStore(store) : store);
     const sharedDeps = { objects: forQueries(objects), codecs, clock, logger, meter, memory };
@@ -212,10 +216,15 @@ export class Bucket implements ChunkSink {
     const tables = tablesFor(this.schema, chunk.ref.fromMs, chunk.ref.throughMs);
     const ownedTables = tables.filter(({ period }) => this.#ownsPeriod(period));
     for (const table of ownedTables) this.#head.add(table, chunk);
+    this.#claims.add({ tenant: chunk.tenant, fingerprint: chunk.fingerprint, ...chunk.ref });
     this.#options.meter?.observe("loki_chunk_store_index_entries_per_chunk", ownedTables.length);
   }
 
-  async uploadIndex(): Promise<void> {
+  uploadIndex(): Promise<void> {
+    return this.#claims.releaseAfter(() => this.#uploadIndex());
+  }
+
+  async #uploadIndex(): Promise<void> {
     const { uploader, codecs, schema, logger, meter = NOOP_METER } = this.#options;
     if (schema === undefined) return;
     const keys: string[] = [];
