@@ -124,7 +124,11 @@ export async function loadSettings(
         })
       : undefined;
   if (bucket?.periods.length)
-    loaded = await loadConfig({ ...options, detectedPeriods: bucket.periods });
+    loaded = await loadConfig({
+      ...options,
+      detectedPeriods: bucket.periods,
+      hasForeignBucket: bucket.owner !== "lokits",
+    });
   if (loaded.readOnlyFolder !== undefined) loaded = withoutMissingOverrides(loaded);
   const checked = buildCheckedSettings(loaded);
   const warnings = [

@@ -14,9 +14,10 @@ import { DiskObjectStore } from "../../adapters/disk/object-store.ts";
 import { READ_ONLY_FOLDER } from "../../core/config/read-only.ts";
 import { decodeVersionedJson, encodeVersionedJson } from "../../core/lib/bytes/versioned-json.ts";
 import { Corrupt } from "../../core/model/errors.ts";
+import { DEFAULTS_KEY } from "../../core/storage/compactor/keys.ts";
 import { withKeysInError } from "../platform/error-keys.ts";
 
-const MARKER_FILE = "begun.json";
+export const MARKER_FILE = "begun.json";
 /** The major version of Loki whose defaults new installations use. */
 const CURRENT_DEFAULTS = "3";
 
@@ -33,7 +34,9 @@ export async function usesCurrentDefaults(folder: string): Promise<boolean> {
       names.every((name) => name === "lost+found" || name === READ_ONLY_FOLDER)
     )
       return true;
-    const bytes = await new DiskObjectStore(folder).get(MARKER_FILE);
+    const files = new DiskObjectStore(folder);
+    // A restored backup has the marker in its store.
+    const bytes = (await files.get(MARKER_FILE)) ?? (await files.get(`chunks/${DEFAULTS_KEY}`));
     if (bytes === undefined) return false;
     await withKeysInError(join(folder, MARKER_FILE), () => {
       const { defaults } = decodeVersionedJson(bytes);

@@ -8,8 +8,11 @@
 import { readdir, realpath } from "node:fs/promises";
 import { resolve } from "node:path";
 import { ignoreErrorCodes } from "../../adapters/disk/files.ts";
+import type { Config } from "../../core/config/config.ts";
 import { DEFAULT_DATA_DIR } from "../../core/config/default-server.ts";
 import type { DataLocation, LoadedConfig } from "../../core/config/load.ts";
+import { getMigrationKey } from "../stores/data-directory.ts";
+import { openConfigured } from "../stores/store-config.ts";
 
 /**
  * Chooses the directory for chunks or for rules. For example, with the data directory /data, chunks
@@ -46,6 +49,8 @@ export async function chooseStorageDirectory(
 export async function unreadLocalChunkWarnings({
   config,
   isDefaultServer,
+  verify,
+  healthUrl,
 }: LoadedConfig): Promise<string[]> {
   if (!isDefaultServer) return [];
   const path = `${config.text("common.path_prefix")}/chunks`;
@@ -55,9 +60,18 @@ export async function unreadLocalChunkWarnings({
   if (isInUse) return [];
   const hasStoredLogs = (await listEntries(path)).includes("index");
   if (!hasStoredLogs) return [];
+  // Only a real start may call the store.
+  if (!verify && healthUrl === undefined && (await wasMigrated(config).catch(() => false)))
+    return [];
   return [
     `the logs in ${path} are not read, because another store is configured: lokits compact migrate copies them`,
   ];
+}
+
+async function wasMigrated(config: Config): Promise<boolean> {
+  const key = await getMigrationKey(config.text("common.path_prefix"));
+  const { objects } = (await openConfigured(config, { maxAttempts: 2 })).stores[0]!;
+  return (await objects.get(key, { signal: AbortSignal.timeout(5000) })) !== undefined;
 }
 
 /** Whether the files in the old directory are this server's, rather than another server's. */

@@ -109,7 +109,7 @@ async function withSchema(bucket: Bucket): Promise<{ bucket: Bucket; schema: Sch
   return { bucket: bucket.withSchema(schema), schema };
 }
 
-export interface Stores {
+interface Stores {
   readonly config?: Config;
   /** Whether the configuration enables index segments, which let queries skip chunks. */
   readonly usesSegments?: boolean;

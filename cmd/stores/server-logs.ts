@@ -20,12 +20,7 @@ import { type DiskIdentity, IdentityFile } from "../../core/storage/wal/identity
 import type { Damage } from "../../core/storage/wal/segment-reader.ts";
 import { runtime } from "../platform/runtime.ts";
 import { assertBucketExists } from "./bucket-exists.ts";
-import {
-  createCommandBucket,
-  type OpenBucketOptions,
-  resolveStores,
-  type Stores,
-} from "./open-buckets.ts";
+import { createCommandBucket, type OpenBucketOptions, resolveStores } from "./open-buckets.ts";
 import type { PeriodStore } from "./store-config.ts";
 
 export interface ServerLogs {
@@ -48,7 +43,10 @@ export interface ServerLogs {
 
 export async function openServerLogs(options: OpenBucketOptions): Promise<ServerLogs> {
   const opened = await resolveStores(options);
-  const server = await findServer(opened, options);
+  // With --store, a file only supplies the schema: the store may be a copy of the server's.
+  const config =
+    options.store === undefined || options.dataDir !== undefined ? opened.config : undefined;
+  const server = await findServer(opened.stores, config, options);
   const state = server && (await describeWal(server.walDir));
   const extras = new Map<ObjectStore, ObjectStore>();
   const getExtra = ({ objects }: PeriodStore) =>
@@ -79,7 +77,7 @@ export async function openServerLogs(options: OpenBucketOptions): Promise<Server
     };
   });
   await assertBucketExists(stores);
-  const { schema, usesSegments, unsupportedPeriods, config } = opened;
+  const { schema, usesSegments, unsupportedPeriods } = opened;
   const isMember =
     server?.identity.startCount !== undefined || (config !== undefined && sharesRings(config));
   return {
@@ -105,14 +103,13 @@ export interface LocalServer {
 
 /** Finds the WAL on this machine whose lines belong in the stores. */
 async function findServer(
-  { stores, config }: Stores,
+  stores: readonly PeriodStore[],
+  config: Config | undefined,
   options: OpenBucketOptions,
 ): Promise<LocalServer | undefined> {
-  // With --store, a file only supplies the schema: the store may be a copy of the server's.
-  const isConfigured = config && (options.store === undefined || options.dataDir !== undefined);
-  const dataDir = isConfigured ? config.text("common.path_prefix") : stores[0]!.dataDir;
+  const dataDir = config ? config.text("common.path_prefix") : stores[0]!.dataDir;
   if (dataDir === undefined) return undefined;
-  const walDir = isConfigured ? config.text("ingester.wal.dir") : join(dataDir, "wal");
+  const walDir = config ? config.text("ingester.wal.dir") : join(dataDir, "wal");
   const isNamed = options.dataDir !== undefined || stores[0]!.isDataDirNamed;
   const disk = new LocalWalDisk(walDir);
   const names = await disk.list("").catch((cause: Error) => {

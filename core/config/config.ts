@@ -13,9 +13,18 @@ export class Config {
   readonly #layers: readonly Layer[];
   /** Whether the built-in configuration supplies the defaults, unlike with a file in Loki's form. */
   readonly isDefaultServer: boolean;
+  /** Whether such a server has no setting that says where its rules are. */
+  readonly hasDefaultRuleStorage: boolean;
+  /** Whether such a server has found that another program wrote its bucket. */
+  readonly hasForeignBucket: boolean;
 
-  constructor(layers: readonly Layer[], { isDefaultServer = false } = {}) {
+  constructor(
+    layers: readonly Layer[],
+    { isDefaultServer = false, hasDefaultRuleStorage = false, hasForeignBucket = false } = {},
+  ) {
     this.isDefaultServer = isDefaultServer;
+    this.hasDefaultRuleStorage = hasDefaultRuleStorage;
+    this.hasForeignBucket = hasForeignBucket;
     this.#layers = layers;
   }
 

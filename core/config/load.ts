@@ -57,6 +57,8 @@ export interface LoadOptions {
   readonly detectedPeriods?: readonly DetectedPeriod[];
   /** The process's memory budget, from which the default server derives its limits. */
   readonly memoryBudgetBytes?: number;
+  /** Set if another program may have written that bucket. */
+  readonly hasForeignBucket?: boolean;
   /** Additional validation by higher layers, such as of selectors. */
   readonly check?: (config: Config, isReadOnly: boolean) => readonly string[];
 }
@@ -179,7 +181,14 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
     isDefaultServer && memoryBudgetBytes !== undefined
       ? [...given, createMachineLayer(memoryBudgetBytes, given)]
       : given;
-  const effective = new Config(withMachineLimits(layers), { isDefaultServer });
+  const effective = new Config(withMachineLimits(layers), {
+    isDefaultServer,
+    hasDefaultRuleStorage:
+      isDefaultServer &&
+      config.bool("ruler.storage.local.writable") &&
+      !explicitLayers.some((layer) => [...layer.keys()].some((key) => RULE_STORAGE_KEY.test(key))),
+    hasForeignBucket: options.hasForeignBucket === true,
+  });
 
   return {
     config: effective,
@@ -281,6 +290,7 @@ const NO_FILE: ParsedFile = {
   warnings: [],
 };
 const PERIODS_KEY = "schema_config.configs";
+const RULE_STORAGE_KEY = /^ruler[._]storage(?!\.local\.writable)|\.rules_directory$/;
 
 async function buildDefaultServerLayer(
   explicit: readonly Layer[],

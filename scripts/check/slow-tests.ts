@@ -72,6 +72,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "cmd/client/tls.test.ts",
   "cmd/e2e/backup.test.ts",
   "cmd/e2e/unflushed-lines.test.ts",
+  "cmd/e2e/moved-rules.test.ts",
   "cmd/e2e/windows-rules.test.ts",
   "cmd/e2e/accepted-configs.test.ts",
   "cmd/e2e/admin.test.ts",

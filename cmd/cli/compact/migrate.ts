@@ -1,5 +1,6 @@
 /** `lokits compact migrate`: copies a bucket, optionally changing encoding, schema or tenant. */
 
+import { resolve } from "node:path";
 import { type ArgsDef, defineCommand } from "citty";
 import { UTC } from "../../../core/lib/go/zone.ts";
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
@@ -15,6 +16,7 @@ import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { discoverSchema } from "../../../core/storage/store/index/discover-schema.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { INTERRUPTED } from "../../platform/stop-signals.ts";
+import { getMigrationKey } from "../../stores/data-directory.ts";
 import { openBucket } from "../../stores/open-buckets.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { Progress } from "../../terminal/progress.ts";
@@ -122,12 +124,16 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
   };
   if (bounds.from >= bounds.to)
     throw new UsageError(`--from ${window.from} is not before --to ${window.to}`);
-  const { buckets, names, findings, hasAllLines } = await openCopySource(flags);
+  const { buckets, names, findings, hasAllLines, dataDir } = await openCopySource(flags);
   if (names.length > 1)
     throw new UsageError(
       `the configuration has periods in ${names.join(", ")}: select one with --store`,
     );
   const source = buckets.all[0]!;
+  const hasAllTimes = window.from === undefined && window.to === undefined;
+  const isOwnStore = dataDir !== undefined && names[0] === `file://${resolve(dataDir, "chunks")}`;
+  const migrationKey =
+    isOwnStore && hasAllTimes && tenants === undefined ? await getMigrationKey(dataDir) : undefined;
   await assertTargetOutsideSource(flags, destination.address);
   await assertTenantsExist([source], [...(tenants?.keys() ?? [])]);
   const target = await openBucket({
@@ -163,6 +169,7 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
     copiesPolicy:
       !["tenant", "schema", "index-prefix"].some((name) => flags.wasPassed(name)) &&
       (await target.files.tables()).length === 0,
+    copiesRules: hasAllTimes,
     target: {
       objects: target.objects,
       chunks: target.withSchema(schema).chunks,
@@ -194,7 +201,9 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
   await printRecord({ kind: "report", ...report, hasAllLines }, formatSummary(report, bytesRead));
   if (!report.complete) return INTERRUPTED;
   await resume.remove();
-  return report.isWhole && report.damaged === 0 ? 0 : 1;
+  if (!report.isWhole || report.damaged > 0) return 1;
+  if (migrationKey !== undefined) await target.objects.put(migrationKey, new Uint8Array());
+  return 0;
 }
 
 /**

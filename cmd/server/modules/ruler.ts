@@ -16,6 +16,7 @@ import { createNetworkPorts } from "../cluster/grpc.ts";
 import { guessPageUrl, isShardedByDefault } from "../ruler/chat-defaults.ts";
 import { ruleStorageOpener } from "../ruler/rule-storage.ts";
 import { evaluatesLocally } from "../ruler/ruler-features.ts";
+import { collectStrayRules } from "../ruler/stray-rules.ts";
 import type { ModuleContext } from "./context.ts";
 
 /**
@@ -33,8 +34,9 @@ export function rulerApiModule(
   return defineModule({
     name: "rules",
     needs: ["deletes", evaluatesLocally(config) ? "querier" : "ring"],
-    open: () =>
-      createRulerRole(shared, {
+    open: async () => {
+      await collectStrayRules(config, storage.stores.at(-1)!.objects, telemetry);
+      return createRulerRole(shared, {
         ...createNetworkPorts(shared),
         http,
         querier: evaluatesLocally(config) ? querier.instance : undefined,
@@ -55,7 +57,8 @@ export function rulerApiModule(
         getOffsetMs: undefined,
         isShardedByDefault: isShardedByDefault(config),
         fallbackPageUrl: guessPageUrl(config),
-      }),
+      });
+    },
   });
 }
 

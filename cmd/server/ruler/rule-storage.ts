@@ -3,6 +3,7 @@
  * a bucket. Opening the storage is a separate step, so that startup checks can ask whether any is
  * configured without connecting to it.
  */
+import { dirname, resolve } from "node:path";
 import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
 import { diskRuleFiles } from "../../../adapters/disk/rule-files.ts";
 import type { Config } from "../../../core/config/config.ts";
@@ -11,7 +12,9 @@ import { toProviderBlock } from "../../../core/config/thanos-objstore.ts";
 import type { Item, Value } from "../../../core/config/value.ts";
 import { parseGoDuration } from "../../../core/lib/go/duration.ts";
 import type { RuleStorage } from "../../../core/ports/rules.ts";
+import { sharesRings } from "../../../core/server/settings/ring-settings.ts";
 import { prefixedStore } from "../../../core/storage/store/objects/prefixed.ts";
+import { openNamedStore } from "../../stores/named-store.ts";
 import { STORE_PROVIDERS } from "../../stores/providers.ts";
 import type { StoreTelemetry } from "../../stores/remote-opener.ts";
 
@@ -21,6 +24,8 @@ interface RuleStorageOpener {
   readonly isReadOnly?: boolean;
   /** Set for a bucket, in which all rulers see the same rules. */
   readonly isShared?: boolean;
+  /** Set if that bucket is the store of the logs. */
+  readonly isInStore?: boolean;
 }
 
 const BUCKET_TYPES = ["s3", "gcs", "azure"];
@@ -35,8 +40,30 @@ export function ruleStorageOpener(config: Config): RuleStorageOpener | undefined
     : undefined;
   const type = config.text("ruler.storage.type");
   if (loki3Opener !== undefined) return loki3Opener;
+  const storeOpener = BUCKET_TYPES.includes(type) ? undefined : defaultStoreOpener(config);
+  if (storeOpener !== undefined) return storeOpener;
   if (type === "local") return folderOpener(config, config.text("ruler.storage.local.directory"));
   return bucketOpener(config, type);
+}
+
+/**
+ * A default server keeps its rules where its logs are, so that they outlive its disk and reach every
+ * member. A single server on another program's bucket does not, as that program would evaluate them.
+ */
+function defaultStoreOpener(config: Config): RuleStorageOpener | undefined {
+  if (!config.hasDefaultRuleStorage) return undefined;
+  const name = String(config.items("schema_config.configs").at(-1)!["object_store"]);
+  const chunks = resolve(config.text("storage_config.filesystem.directory"));
+  const isInDataDir =
+    name === "filesystem" &&
+    [config.text("common.path_prefix"), dirname(config.text("ruler.storage.local.directory"))].some(
+      (dataDir) => resolve(dataDir, "chunks") === chunks,
+    );
+  if ((isInDataDir || config.hasForeignBucket) && !sharesRings(config)) return undefined;
+  const open: RuleStorageOpener = async (telemetry) => ({
+    objects: (await openNamedStore(config, name, telemetry)).objects,
+  });
+  return Object.assign(open, { isShared: true, isInStore: true });
 }
 
 /**

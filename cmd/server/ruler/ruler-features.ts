@@ -6,10 +6,16 @@ import { BadRequest } from "../../../core/model/errors.ts";
 import type { Route } from "../../../core/server/http/route.ts";
 import type { Feature } from "../../../core/server/http/services.ts";
 import { ruleStorageOpener } from "./rule-storage.ts";
+import { findDefaultRuleFolder } from "./stray-rules.ts";
 
 /** As in Loki, a target with several roles omits the ruler if there is no rule storage. */
 export function dropRulerWithoutStorage(roles: readonly Role[], config: Config): readonly Role[] {
   if (!roles.includes("ruler") || ruleStorageOpener(config) !== undefined) return roles;
+  const folder = findDefaultRuleFolder(config);
+  if (folder !== undefined)
+    throw new BadRequest(
+      `the rules in ${folder} would no longer be evaluated: set ruler.storage to a bucket or to that directory, or remove it`,
+    );
   if (roles.length > 1) return roles.filter((role) => role !== "ruler");
   throw new BadRequest(
     "-target=ruler needs rule storage: ruler.storage.type local with a directory, s3, gcs or azure",

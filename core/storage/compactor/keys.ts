@@ -41,6 +41,12 @@ export const RETIRED_PREFIX = `${STATE_PREFIX}retired-index/`;
 /** When lokits took the bucket over from Loki's compactor. */
 export const TAKEOVER_KEY = `${STATE_PREFIX}takeover.json`;
 
+/** In a copy of a store, the file of its data directory that records the label defaults. */
+export const DEFAULTS_KEY = `${STATE_PREFIX}begun.json`;
+
+/** Has an empty object for each state of a local store that was migrated to this one. */
+export const MIGRATED_PREFIX = `${STATE_PREFIX}migrated/`;
+
 const TIMESTAMPED_NAME = /^(\d{13})-[0-9a-f]{16}$/;
 
 /** Returns a unique key that sorts by time, such as `<folder>1795418191500-5f3a9c0e77d1b2c4`. */

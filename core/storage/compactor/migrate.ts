@@ -8,6 +8,7 @@
  * the target has from elsewhere.
  */
 
+import { bytesEqual } from "../../lib/bytes/equal.ts";
 import { labelsEqual } from "../../lib/labels/labels.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -30,7 +31,7 @@ import { prepareStrayChunk } from "../repair/stray-chunk.ts";
 import { readClaims } from "../store/upload-claims.ts";
 import { appliesToMark } from "./evidence.ts";
 import { findForeignIndex } from "./foreign-index.ts";
-import { RETENTION_POLICY_KEY } from "./keys.ts";
+import { DEFAULTS_KEY, RETENTION_POLICY_KEY } from "./keys.ts";
 import { findTakeoverMs } from "./loki-takeover.ts";
 import { formatChunkName, type StoredMark } from "./marks.ts";
 import {
@@ -51,6 +52,7 @@ export interface MigrateOptions extends CopyOptions {
   readonly ignoresOrphans?: boolean;
   /** Makes shorter retention need confirmation in the target, as it does in the source. */
   readonly copiesPolicy?: boolean;
+  readonly copiesRules?: boolean;
   /** Maps source to target tenants and skips the rest. Undefined copies all tenants unchanged. */
   readonly tenants?: ReadonlyMap<string, string> | undefined;
   /** Unix nanoseconds, the end exclusive. */
@@ -99,6 +101,8 @@ export interface MigrateReport extends Readonly<MigrateCounts> {
   readonly isWhole: boolean;
 }
 
+const RULE_KEY = /^rules\/([^/]+)\/[\w=-]+\/[\w=-]+$/;
+
 const ZERO_COUNTS: Readonly<MigrateCounts> = {
   chunks: 0,
   unindexed: 0,
@@ -134,6 +138,7 @@ class Migration implements CopyWriter {
   readonly #units = new Map<string, Unit>();
   #oldestOrphanMs: number | undefined;
   #skipped = 0;
+  #hasRuleConflict = false;
   #isClaimed: (name: ChunkName) => boolean = () => false;
 
   constructor(options: MigrateOptions, requests: readonly DeleteRequest[]) {
@@ -163,12 +168,19 @@ class Migration implements CopyWriter {
     }
     const { linesExpected, linesIn, linesOut, linesNamed } = this.#counts;
     const isWhole =
-      (await this.#checkRequests()) && linesIn === linesExpected && linesNamed === linesOut;
+      (await this.#checkRequests()) &&
+      !this.#hasRuleConflict &&
+      linesIn === linesExpected &&
+      linesNamed === linesOut;
     return { complete: true, ...summarize(), isWhole };
   }
 
   selectsObject(key: string): boolean {
-    return key === RETENTION_POLICY_KEY && this.#options.copiesPolicy === true;
+    const { copiesPolicy = false, copiesRules = false, tenants } = this.#options;
+    const tenant = RULE_KEY.exec(key)?.[1];
+    // A stored group names its tenant, so it cannot follow a change of the name.
+    if (tenant !== undefined) return copiesRules && (!tenants || tenants.get(tenant) === tenant);
+    return copiesPolicy && (key === RETENTION_POLICY_KEY || key === DEFAULTS_KEY);
   }
 
   selectsChunk(name: ChunkName): boolean {
@@ -196,7 +208,14 @@ class Migration implements CopyWriter {
 
   async putObject(key: string, bytes: Uint8Array): Promise<void> {
     const { objects } = this.#options.target;
-    if ((await objects.get(key)) === undefined) await objects.put(key, bytes);
+    const existing = await objects.get(key);
+    if (existing === undefined) await objects.put(key, bytes);
+    else if (RULE_KEY.test(key) && !bytesEqual(existing, bytes)) {
+      this.#hasRuleConflict = true;
+      const what =
+        "the target has another version of this rule group; remove it there to copy this one";
+      await this.#options.onFinding({ kind: "differs", key, what });
+    }
   }
 
   /** Lines that an indexed chunk has despite a processed request were pushed again, and stay. */
