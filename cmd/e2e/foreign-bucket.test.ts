@@ -151,3 +151,18 @@ test("a bucket that is restored into the data directory keeps its detected schem
     const server = await startServer([], { cwd });
     assert.equal(await countLines(server).finally(() => server.stop()), 900);
   }));
+
+test("query --store hides the lines of a request that Loki has not processed yet", () =>
+  inFolder(async (cwd) => {
+    // The request is for `{app="a"} |= "secret"` of the tenant t, around this time.
+    const time = new Date(1_798_514_560_000).toISOString();
+    const location = ["--store=bucket", "--org-id=t"];
+    const stdin = `${time} secret\n${time} other\n`;
+    await lokits(["ingest", ...location, "--label=app=a", "-"], { cwd, stdin });
+    cpSync(
+      join(import.meta.dirname, "../../fixtures/loki-compactor/delete_requests.gz"),
+      join(cwd, "bucket/index/delete_requests/delete_requests.gz"),
+    );
+    const { stdout } = await lokits(["query", '{app="a"}', ...location, "-o", "raw"], { cwd });
+    assert.equal(stdout, `${time} other\n`);
+  }));

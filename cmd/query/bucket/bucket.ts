@@ -20,7 +20,7 @@ import { type LocalSource, queryInProcess } from "./in-process.ts";
 export async function openBucketSource(
   location: BucketLocation,
 ): Promise<RemoteSource & LocalSource> {
-  const { buckets, damage, isOutdated } = await openServerLogs({
+  const { buckets, config, damage, isOutdated } = await openServerLogs({
     store: location.store,
     config: location.config,
     readConfig: await createRemoteSchemaConfigReader(location),
@@ -29,7 +29,10 @@ export async function openBucketSource(
   const tenant = await resolveBucketTenant(buckets, location.tenant);
   const tenantLimits = { ...COMMAND_LIMITS.forTenant(tenant), volumeEnabled: true };
   const limits = { forTenant: () => tenantLimits };
-  const sources = [withoutDeletedLines(buckets), ...damage.slice(0, 1).map(createDamageSource)];
+  const sources = [
+    await withoutDeletedLines(buckets, config),
+    ...damage.slice(0, 1).map(createDamageSource),
+  ];
   const local: LocalSource = {
     tenant,
     createQuerier: () => new Querier({ sources, limits, ...runtime }),

@@ -6,6 +6,7 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ignoreErrorCodes } from "../../../adapters/disk/files.ts";
+import type { Config } from "../../../core/config/config.ts";
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
 import { groupBy } from "../../../core/model/maps.ts";
@@ -18,6 +19,7 @@ import { STATE_PREFIX } from "../../../core/storage/compactor/keys.ts";
 import { decodeLokiRequests } from "../../../core/storage/compactor/loki-files.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
 import { runtime } from "../../platform/runtime.ts";
+import type { PeriodStore } from "../../stores/store-config.ts";
 import type { AppSettings } from "../config.ts";
 
 /** Each imported request is recorded as an empty object `<tenant>/<id>` under this prefix. */
@@ -28,12 +30,19 @@ export interface DeleteStorageSettings extends Pick<AppSettings, "loaded"> {
   readonly storage: Pick<AppSettings["storage"], "stores">;
 }
 
+interface LokiLocation {
+  readonly loaded: { readonly config: Config };
+  readonly storage: {
+    readonly stores: readonly Pick<PeriodStore, "objects" | "indexObjects" | "indexPrefix">[];
+  };
+}
+
 /**
  * Reads Loki's pending and processed delete requests from its SQLite or BoltDB file. Returns
  * undefined if neither exists. `objects` is the delete request store.
  */
 export async function readLokiDeleteRequests(
-  { loaded: { config }, storage }: DeleteStorageSettings,
+  { loaded: { config }, storage }: LokiLocation,
   objects: ObjectStore,
 ): Promise<DeleteRequest[] | undefined> {
   const prefixes = new Set([
