@@ -266,7 +266,7 @@ function formatSummary(report: MigrateReport, bytes: number): string {
   if (unindexed > 0) clauses.push(`${unindexed} of the chunks were in no index`);
   if (skipped > 0)
     clauses.push(
-      `${pluralize(skipped, "unindexed chunk")} that may be another program's left out: compact verify lists them`,
+      `${pluralize(skipped, "unindexed chunk")} that may be another program's left out: compact verify lists them, and after compact rebuild they are copied`,
     );
   if (damaged > 0) clauses.push(`${damaged} objects were missing or damaged`);
   if (!complete) clauses.push("interrupted");

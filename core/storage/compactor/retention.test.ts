@@ -142,7 +142,8 @@ test("a chunk whose oldest table is already deleted is counted once when it expi
     if (shortensRetention) {
       env.setLimits("t", { retentionPeriodMs: DAY_MS });
       const unconfirmed = await applyRetention(env.passOptions());
-      assert.deepEqual(unconfirmed.withheldRemovals.total, { chunks: 2, lines: 14, bytes: 2048 });
+      // This pass compacts the later tables, and so cuts the long chunk into its three last days.
+      assert.deepEqual(unconfirmed.withheldRemovals.total, { chunks: 4, lines: 13, bytes: 4096 });
       assert.deepEqual(unconfirmed.removals.total.chunks, 0);
     } else await env.clock.advance(8 * DAY_MS);
     const options = env.passOptions({ confirmed: true });
@@ -150,10 +151,13 @@ test("a chunk whose oldest table is already deleted is counted once when it expi
     const applied = await applyRetention(options);
     for (const { removals } of [preview, applied]) {
       const { total, days } = removals.report({ streams: 0 });
-      assert.deepEqual(total, { chunks: 2, lines: 14, bytes: 2048 });
+      const [chunks, lines] = shortensRetention ? [4, 13] : [2, 14];
+      assert.deepEqual(total, { chunks, lines, bytes: chunks * 1024 });
       assert.deepEqual(
         days.map(({ day, lines }) => [day, lines]),
-        [["2023-11-27", 14]],
+        shortensRetention
+          ? [["2023-11-27", 10], ...[28, 29, 30].map((day) => [`2023-11-${day}`, 1])]
+          : [["2023-11-27", 14]],
       );
     }
     assert.equal((await sweepAll(env)).chunksDeleted, 2);

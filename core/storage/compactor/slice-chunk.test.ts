@@ -72,7 +72,7 @@ test("a delete request and retention both apply to a long chunk", async () => {
   const { env, pass, indexed, stored } = await setUp(9);
   const query = '{app="a"} |= "<40>"';
   await env.requestDelete({ tenant: "t", id: "00000001", query, startMs: 0, endMs: NOW });
-  for (const hours of [25, 3, 3]) {
+  for (const hours of [25, 3, 3, 3]) {
     await env.clock.advance(hours * HOUR_MS);
     await pass();
   }

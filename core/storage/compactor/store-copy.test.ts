@@ -12,6 +12,7 @@ import { rebuildIndex } from "../repair/rebuild.ts";
 import { bucketStats } from "../repair/stats.ts";
 import { IDENTITY_PREFIX } from "../store/identity.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
+import { UploadClaims } from "../store/upload-claims.ts";
 import { type BackupOptions, backUp } from "./backup.ts";
 import { type MigrateOptions, type MigrateState, migrateBucket } from "./migrate.ts";
 import { createSweepOptions, runCompaction, runPass } from "./pass.ts";
@@ -187,10 +188,12 @@ test("a migration omits deleted lines of a renamed tenant, and none of the targe
 
 test("a migration applies processed requests to orphans, but not to lines pushed again", async () => {
   const { env, copy, kept, migrate, compact } = await setUp();
-  const [key] = await env.chunkKeys();
-  const orphan = (await env.objects.get(key!))!;
+  const { key, name } = (await env.indexedChunks())[0]!;
+  const orphan = (await env.objects.get(key))!;
   await compact();
-  await env.objects.put(key!, orphan);
+  await env.objects.put(key, orphan);
+  new UploadClaims({ store: env.objects, prefix: "index/" }, env.clock, "killed").add(name);
+  await env.clock.advance(1000);
   await env.storeChunks([
     { tenant: "t", labels: { app: "a" }, lines: [{ timeMs: DAY_0, line: "secret" }] },
   ]);
@@ -259,8 +262,9 @@ test("a migration fails if the source's index counts other lines than were read"
   };
   bucket.remember({ ...stream, ref: { ...name, kb: 1, entries: 3 } });
   await bucket.uploadIndex();
-  const { linesExpected, linesIn, isWhole } = await migrate();
-  assert.deepEqual([linesExpected, linesIn, isWhole], [9, 8, false]);
+  const { linesExpected, linesIn, isWhole, skipped } = await migrate();
+  // Nothing shows that the other three chunks belong to this index.
+  assert.deepEqual([linesExpected, linesIn, isWhole, skipped], [3, 2, false, 3]);
 });
 
 for (const missingDay of [0, 1]) {

@@ -36,7 +36,6 @@ export class UploadClaims {
   #open: Claim | undefined;
   #count = 0;
 
-  /** `writer` is a name that no other process has. */
   constructor(index: IndexPlace, clock: Clock, writer: string) {
     this.#index = index;
     this.#clock = clock;
@@ -45,7 +44,7 @@ export class UploadClaims {
 
   add(chunk: ChunkName): void {
     if (this.#open === undefined) {
-      const key = `${CLAIMS_PREFIX}${this.#writer}-${this.#count++}`;
+      const key = `${CLAIMS_PREFIX}${this.#writer}-${this.#count++}-${chunk.checksum.toString(16)}`;
       this.#open = { key, chunks: [], release: new AbortController() };
       this.#held.add(this.#open);
       void this.#hold(this.#open);
