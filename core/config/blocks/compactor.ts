@@ -71,7 +71,7 @@ export const COMPACTOR: readonly KeyDefinition[] = [
     default: "false",
     flag: "compactor.retention-confirm",
     description:
-      "Confirms one reduction of retention: that of the rules at the next start. It counts again only after a pass without it. An unconfirmed period is not applied, and the log reports what it would delete",
+      "Confirms one reduction of retention, or the first retention in another program's bucket: that of the rules at the next start. It counts again only after a pass without it. An unconfirmed period is not applied, and the log reports what it would delete",
     lokitsOnly: true,
   }),
   setting("take_over_bucket", "bool", {
@@ -84,8 +84,7 @@ export const COMPACTOR: readonly KeyDefinition[] = [
   setting("recover_orphans", "bool", {
     default: "true",
     flag: "compactor.recover-orphans",
-    description:
-      "Indexes chunks that a crash left unindexed. Turn it off if another installation shares the chunk store",
+    description: "Indexes the chunks that a crash of this installation's servers left unindexed",
     lokitsOnly: true,
   }),
   setting("merge_overlaps", "bool", {
