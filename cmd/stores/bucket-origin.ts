@@ -146,7 +146,7 @@ type IndexPlace = Pick<IndexLocation, "objects" | "store" | "prefix">;
  * Loki does, but gives the store an identity before it uploads any, and stores index segments for
  * their days.
  */
-async function isWrittenByLokits({ objects, store, prefix }: IndexPlace): Promise<boolean> {
+export async function isWrittenByLokits({ objects, store, prefix }: IndexPlace): Promise<boolean> {
   const days = new Set((await listSegments(SEGMENTS_PREFIX, { objects })).map(({ day }) => day));
   let firstUseMs = Infinity;
   for await (const { modifiedMs = Infinity } of store.list(IDENTITY_PREFIX))

@@ -7,10 +7,12 @@ import { NOOP_METER } from "../../../core/ports/meter.ts";
 import type { RuleStorage } from "../../../core/ports/rules.ts";
 import { BucketRuleStore } from "../../../core/ruler/store/bucket.ts";
 import { DEFAULTS_KEY } from "../../../core/storage/compactor/keys.ts";
+import { requireConfirmation } from "../../../core/storage/compactor/retention-policy.ts";
 import type { Finding } from "../../../core/storage/repair/finding.ts";
 import { MARKER_FILE } from "../../server/defaults-marker.ts";
 import { openRuleStore } from "../../server/ruler/move-rules.ts";
 import { ruleStorageOpener } from "../../server/ruler/rule-storage.ts";
+import { isCompactedByLokits, isWrittenByLokits } from "../../stores/bucket-origin.ts";
 import { openServerLogs, type ServerLogs } from "../../stores/server-logs.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { readLocation } from "./bucket-tools.ts";
@@ -34,6 +36,14 @@ export async function openCopySource(
   }
   const marker = dataDir && (await new DiskObjectStore(dataDir).get(MARKER_FILE));
   if (marker) await extra.put(DEFAULTS_KEY, marker);
+  // Without a compactor's record, a server would take the copy for another program's bucket.
+  const { objects, indexObjects: store, indexPrefix: prefix } = logs.buckets.all.at(-1)!;
+  if (
+    dataDir !== undefined &&
+    !(await isCompactedByLokits(objects)) &&
+    (await isWrittenByLokits({ objects, store, prefix }))
+  )
+    await requireConfirmation(extra);
   return { ...logs, findings };
 }
 

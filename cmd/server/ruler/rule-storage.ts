@@ -51,7 +51,7 @@ export function ruleStorageOpener(config: Config): RuleStorageOpener | undefined
  * member. A single server on another program's bucket does not, as that program would evaluate them.
  */
 function defaultStoreOpener(config: Config): RuleStorageOpener | undefined {
-  if (!config.hasDefaultRuleStorage) return undefined;
+  if (!config.hasDefaultRuleStorage || isInMemory(config)) return undefined;
   const name = String(config.items("schema_config.configs").at(-1)!["object_store"]);
   const chunks = resolve(config.text("storage_config.filesystem.directory"));
   const isInDataDir =
@@ -64,6 +64,10 @@ function defaultStoreOpener(config: Config): RuleStorageOpener | undefined {
     objects: (await openNamedStore(config, name, telemetry)).objects,
   });
   return Object.assign(open, { isShared: true, isInStore: true });
+}
+
+export function isInMemory(config: Config): boolean {
+  return config.text("storage_config.aws.s3").startsWith("inmemory:");
 }
 
 /**

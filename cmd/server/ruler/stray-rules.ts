@@ -7,7 +7,7 @@ import type { Meter } from "../../../core/ports/meter.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { hasRules } from "../../../core/server/roles/ruler.ts";
 import { MARKER_FILE } from "../defaults-marker.ts";
-import { ruleStorageOpener } from "./rule-storage.ts";
+import { isInMemory, ruleStorageOpener } from "./rule-storage.ts";
 
 const LIST_TIMEOUT_MS = 5000;
 
@@ -17,6 +17,7 @@ export async function collectStrayRules(
   objects: ObjectStore,
   telemetry: { readonly logger: Logger; readonly meter: Meter },
 ): Promise<void> {
+  if (isInMemory(config)) return;
   const open = ruleStorageOpener(config)!;
   const folder = open.isShared ? findDefaultRuleFolder(config) : undefined;
   if (folder !== undefined) {

@@ -200,7 +200,6 @@ test("a claim is removed by its index upload, or else by the compactor", async (
   const upload = await storeOrphan("one");
   assert.equal(await countClaims(), 1);
   await upload();
-  await env.clock.advance(1);
   assert.equal(await countClaims(), 0);
   await storeOrphan("two");
   assert.deepEqual(await runPassAfterHours(8 * 24), ["one", "two"]);

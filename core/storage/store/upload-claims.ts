@@ -32,7 +32,8 @@ export class UploadClaims {
   readonly #index: IndexPlace;
   readonly #clock: Clock;
   readonly #writer: string;
-  readonly #held = new Set<Claim>();
+  /** The promise of a claim resolves once it is released and its object is gone. */
+  readonly #held = new Map<Claim, Promise<void>>();
   #open: Claim | undefined;
   #count = 0;
 
@@ -46,8 +47,7 @@ export class UploadClaims {
     if (this.#open === undefined) {
       const key = `${CLAIMS_PREFIX}${this.#writer}-${this.#count++}-${chunk.checksum.toString(16)}`;
       this.#open = { key, chunks: [], release: new AbortController() };
-      this.#held.add(this.#open);
-      void this.#hold(this.#open);
+      this.#held.set(this.#open, this.#hold(this.#open));
     }
     this.#open.chunks.push(formatClaimedName(chunk));
   }
@@ -57,10 +57,11 @@ export class UploadClaims {
     const claims = [...this.#held];
     this.#open = undefined;
     await uploadIndex();
-    for (const claim of claims) {
+    for (const [claim] of claims) {
       this.#held.delete(claim);
       claim.release.abort();
     }
+    await Promise.all(claims.map(([, released]) => released));
   }
 
   async #hold(claim: Claim): Promise<void> {
