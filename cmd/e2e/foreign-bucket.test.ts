@@ -105,7 +105,7 @@ test("neither a handover, Loki's file nor a pass of the command confirms retenti
     writeFileSync(join(cwd, "loki.yaml"), file);
     const compact = (...flags: string[]) =>
       lokits(["compact", "--store=bucket", ...flags], { cwd });
-    const waitForPass = (server: RunningServer) => waitForLog(server, "applied retention");
+    const waitForPass = (server: RunningServer) => waitForLog(server, "for ever becomes 48h");
     const firstContacts = [
       () => withServer(cwd, ["--retention=2d", "-compactor.take-over-bucket"], waitForPass),
       async () => {

@@ -4,7 +4,7 @@
  * retention would delete them.
  *
  * A chunk is ours if one of our writers has claimed it, or if it shares a line with an indexed chunk,
- * as it does when its writer has flushed the lines again after a crash.
+ * as it does when a writer without claims, such as Loki, has flushed the lines again after a crash.
  */
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { ChunkName } from "../chunk/keys.ts";

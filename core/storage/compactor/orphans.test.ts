@@ -23,8 +23,6 @@ function setUp() {
     bucket.uploadIndex = async () => {};
     const lines = texts.map((line, index) => ({ timeMs: DAY_0 + DAY_MS - 1 + index, line }));
     await env.storeChunks([{ tenant: "t", labels: { app: "a" }, lines }], bucket);
-    // The writer lives long enough to claim the chunk.
-    await env.clock.advance(1000);
     return upload;
   };
   /** Advances the clock, runs a compactor pass and returns the indexed lines. */
@@ -87,7 +85,7 @@ test("an orphan that a processed request missed is indexed without the deleted l
   const { tenant, id } = (await env.requests.list())[0]!;
   // Marks part 0 of the request as processed without removing anything.
   await env.requests.process(tenant, id, 0, {
-    processedMs: env.clock.nowMs() + 1,
+    processedMs: NOW + 1,
     linesMatched: 0,
     linesRemoved: 0,
     chunksRemoved: 0,

@@ -192,8 +192,7 @@ test("a migration applies processed requests to orphans, but not to lines pushed
   const orphan = (await env.objects.get(key))!;
   await compact();
   await env.objects.put(key, orphan);
-  new UploadClaims({ store: env.objects, prefix: "index/" }, env.clock, "killed").add(name);
-  await env.clock.advance(1000);
+  await new UploadClaims({ store: env.objects, prefix: "index/" }, "killed").add(name);
   await env.storeChunks([
     { tenant: "t", labels: { app: "a" }, lines: [{ timeMs: DAY_0, line: "secret" }] },
   ]);

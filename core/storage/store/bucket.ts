@@ -124,7 +124,7 @@ export class Bucket implements ChunkSink {
     this.indexObjects = options.indexObjects ?? objects;
     this.indexPrefix = options.indexPrefix;
     const index = { store: this.indexObjects, prefix: this.indexPrefix };
-    this.#claims = new UploadClaims(index, clock, options.uploader);
+    this.#claims = new UploadClaims(index, options.uploader);
 
     const forQueries = (store: ObjectStore) => (options.failFast ? failFastStore(store) : store);
     const sharedDeps = { objects: forQueries(objects), codecs, clock, logger, meter, memory };
@@ -198,9 +198,15 @@ export class Bucket implements ChunkSink {
   }
 
   async put(chunk: StoredChunk): Promise<void> {
-    await this.chunks.put(chunk);
+    await this.upload(chunk);
     this.remember(chunk);
     await this.segmentWriter?.add(chunk);
+  }
+
+  /** Stores a chunk without indexing it yet. */
+  async upload(chunk: StoredChunk): Promise<void> {
+    await this.#claims.add({ ...chunk, ...chunk.ref });
+    await this.chunks.put(chunk);
   }
 
   async isMissing(chunk: ChunkLocation): Promise<boolean> {
@@ -216,7 +222,7 @@ export class Bucket implements ChunkSink {
     const tables = tablesFor(this.schema, chunk.ref.fromMs, chunk.ref.throughMs);
     const ownedTables = tables.filter(({ period }) => this.#ownsPeriod(period));
     for (const table of ownedTables) this.#head.add(table, chunk);
-    this.#claims.add({ tenant: chunk.tenant, fingerprint: chunk.fingerprint, ...chunk.ref });
+    this.#claims.noteUploaded({ ...chunk, ...chunk.ref });
     this.#options.meter?.observe("loki_chunk_store_index_entries_per_chunk", ownedTables.length);
   }
 

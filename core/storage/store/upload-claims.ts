@@ -1,20 +1,18 @@
 /**
- * Records the chunks that a writer has uploaded but not indexed yet. If the writer dies, its claim
- * proves that they belong to this index and not to another program that shares the bucket.
- *
- * No upload waits for a claim. One that is missing costs no line, because the writer still has its
- * chunks in the WAL.
+ * Records the chunks that a writer is about to upload, until they are indexed. If the writer dies, its
+ * claim proves that they belong to this index and not to another program that shares the bucket.
+ * Uploads that start while a claim is being written share the next one.
  */
 import { decodeVersionedJson, encodeVersionedJson } from "../../lib/bytes/versioned-json.ts";
+import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { Corrupt } from "../../model/errors.ts";
-import type { Clock } from "../../ports/clock.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkName } from "../chunk/keys.ts";
+import { isObjectRefused } from "../objstore/failure.ts";
 import { listKeys } from "./objects/list-keys.ts";
 
 const CLAIMS_PREFIX = "lokits/uploads/";
-/** The chunks of this time share a claim. An index that follows sooner makes it unnecessary. */
-const CLAIM_DELAY_MS = 1000;
+const CONCURRENT_DELETES = 16;
 
 /** The store and the key prefix of an index. */
 interface IndexPlace {
@@ -24,58 +22,71 @@ interface IndexPlace {
 
 interface Claim {
   readonly key: string;
-  readonly chunks: string[];
-  readonly release: AbortController;
+  /** Its chunks that are not uploaded yet. */
+  readonly pending: Set<string>;
+  readonly written: Promise<void>;
 }
 
 export class UploadClaims {
   readonly #index: IndexPlace;
-  readonly #clock: Clock;
   readonly #writer: string;
-  /** The promise of a claim resolves once it is released and its object is gone. */
-  readonly #held = new Map<Claim, Promise<void>>();
+  readonly #held = new Set<Claim>();
+  readonly #byPendingChunk = new Map<string, Claim>();
   #open: Claim | undefined;
+  #lastWrite: Promise<void> = Promise.resolve();
   #count = 0;
 
-  constructor(index: IndexPlace, clock: Clock, writer: string) {
+  constructor(index: IndexPlace, writer: string) {
     this.#index = index;
-    this.#clock = clock;
     this.#writer = encodeURIComponent(writer);
   }
 
-  add(chunk: ChunkName): void {
-    if (this.#open === undefined) {
-      const key = `${CLAIMS_PREFIX}${this.#writer}-${this.#count++}-${chunk.checksum.toString(16)}`;
-      this.#open = { key, chunks: [], release: new AbortController() };
-      this.#held.set(this.#open, this.#hold(this.#open));
-    }
-    this.#open.chunks.push(formatClaimedName(chunk));
+  /** Resolves when the chunk may be uploaded. */
+  add(chunk: ChunkName): Promise<void> {
+    const name = formatClaimedName(chunk);
+    const claim = this.#byPendingChunk.get(name) ?? (this.#open ??= this.#begin(chunk));
+    claim.pending.add(name);
+    this.#byPendingChunk.set(name, claim);
+    return claim.written;
   }
 
-  /** Runs the upload of the index of all chunks added so far, and then gives up their claims. */
+  noteUploaded(chunk: ChunkName): void {
+    const name = formatClaimedName(chunk);
+    this.#byPendingChunk.get(name)?.pending.delete(name);
+    this.#byPendingChunk.delete(name);
+  }
+
+  /** Runs the upload of the index of all chunks uploaded so far, and then gives up their claims. */
   async releaseAfter(uploadIndex: () => Promise<void>): Promise<void> {
-    const claims = [...this.#held];
-    this.#open = undefined;
+    const claims = [...this.#held].filter(({ pending }) => pending.size === 0);
     await uploadIndex();
-    for (const [claim] of claims) {
+    await mapConcurrent(claims, CONCURRENT_DELETES, async (claim) => {
       this.#held.delete(claim);
-      claim.release.abort();
-    }
-    await Promise.all(claims.map(([, released]) => released));
+      // The compactor removes a claim that is left behind.
+      await this.#index.store.delete(claim.key).catch(() => {});
+    });
   }
 
-  async #hold(claim: Claim): Promise<void> {
+  #begin({ checksum }: ChunkName): Claim {
+    const key = `${CLAIMS_PREFIX}${this.#writer}-${this.#count++}-${checksum.toString(16)}`;
+    const written = this.#lastWrite.then(() => this.#write(claim));
+    const claim: Claim = { key, pending: new Set(), written };
+    this.#lastWrite = written.catch(() => {});
+    return claim;
+  }
+
+  async #write(claim: Claim): Promise<void> {
     const { store, prefix } = this.#index;
-    const { signal } = claim.release;
-    await this.#clock.sleep(CLAIM_DELAY_MS, signal);
-    if (this.#open === claim) this.#open = undefined;
-    if (signal.aborted) return;
-    const bytes = encodeVersionedJson({ index: prefix, chunks: claim.chunks.splice(0) });
-    // Outages are reported by the uploads, and the compactor removes a claim that is left behind.
-    await store.put(claim.key, bytes).catch(() => {});
-    if (!signal.aborted)
-      await new Promise((resolve) => signal.addEventListener("abort", resolve, { once: true }));
-    await store.delete(claim.key).catch(() => {});
+    this.#open = undefined;
+    const chunks = [...claim.pending];
+    try {
+      await store.put(claim.key, encodeVersionedJson({ index: prefix, chunks }));
+      this.#held.add(claim);
+    } catch (error) {
+      for (const name of chunks) this.#byPendingChunk.delete(name);
+      // Credentials that allow only Loki's prefixes must not keep lines from being stored.
+      if (!isObjectRefused(error)) throw error;
+    }
   }
 }
 

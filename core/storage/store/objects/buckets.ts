@@ -103,7 +103,7 @@ export class Buckets implements ChunkSink {
   }
 
   async put(chunk: StoredChunk): Promise<void> {
-    for (const bucket of this.all) if (bucket.ownsChunk(chunk.ref)) await bucket.chunks.put(chunk);
+    for (const bucket of this.all) if (bucket.ownsChunk(chunk.ref)) await bucket.upload(chunk);
     // Index only after all puts succeed, so that a retry does not add the chunk twice.
     this.remember(chunk);
     // A chunk's index segment goes to the store of the day on which the chunk ends.
