@@ -6,7 +6,7 @@ import { createServer as createHttpServer, type ServerResponse } from "node:http
 import { join } from "node:path";
 import { test } from "node:test";
 import { until } from "../../../adapters/runtime/bun/testing/until.ts";
-import { type Harness, withHarness } from "../testing/harness.ts";
+import { type Harness, sleep, withHarness } from "../testing/harness.ts";
 import { MockDocker } from "../testing/mock-docker.ts";
 
 /** 2026-01-01T00:00:00Z. */
@@ -180,4 +180,26 @@ test("a restart loses no line that shares a time, was overtaken, or had arrived 
     } finally {
       docker.close();
     }
+  }));
+
+test("a burst is read to its end, whether its container stays or is removed at once", () =>
+  withHarness(async ({ folder, withAgent, expectLines, server }) => {
+    const docker = new MockDocker();
+    const source = `docker_sd_configs: [{host: "${await docker.listen(join(folder, "d.sock"))}"}]
+  relabel_configs: [{action: labelmap, regex: "__meta_docker_container_(name)"}]`;
+    const names = ["stays", "removed"];
+    const burst = Array.from({ length: 5000 }, (_, index) => `line ${index}`);
+    for (const name of names) docker.start(name);
+    const read = async () => {
+      // The second line can only come through a request that follows the log.
+      for (const count of [2, 4]) {
+        for (const name of names) docker.write(name, "ready\n");
+        await until("both are read", () => server.lines.length === count);
+        await sleep(200);
+      }
+      for (const name of names) docker.write(name, `${burst.join("\n")}\n`);
+      docker.remove("removed");
+      await expectLines(...Array(4).fill("ready"), ...burst, ...burst);
+    };
+    await withAgent(read, { source }).finally(() => docker.close());
   }));

@@ -42,6 +42,8 @@ interface ContainerState {
   isDamaged?: boolean;
   /** Set while the cursor is one that the last run saved. */
   isResumed: boolean;
+  /** A container that was just created may be removed at once, so it is followed without any check. */
+  isNew: boolean;
   /** The size at which the log is rotated. It is looked up once the container has written much. */
   fileBytes?: number;
   /** The container's labels before relabelling. */
@@ -250,6 +252,7 @@ export class DockerSource implements Source {
       labels: {},
       cursor,
       isResumed: saved !== undefined,
+      isNew: saved === undefined && Created >= this.#startSeconds,
       mayHaveUnreadLines,
       reading: undefined,
       lastError: "",
@@ -263,15 +266,17 @@ export class DockerSource implements Source {
     try {
       let last: LogReading | undefined;
       for (;;) {
-        last = await this.#readExisting(state, signal);
+        if (!state.isNew) last = await this.#readExisting(state, signal);
+        state.isNew = false;
         if (state.isDamaged) break;
+        const reopenAtMs = clock.ticksMs() + REOPEN_MS;
         const skips = new SkipDetector(clock.now());
         const request = { sinceNs: state.cursor.sinceNs, follows: !isOneShot };
         const response = await state.log.open(request, signal);
         state.lastError = "";
         last = await this.#readResponse(state, response, signal, { skips });
         if (last !== undefined) break;
-        await clock.sleep(REOPEN_MS, signal);
+        await clock.sleep(reopenAtMs - clock.ticksMs(), signal);
       }
       state.lastError = "";
       if (signal.aborted || (state.isDamaged && !hasEnded)) return;
@@ -370,6 +375,8 @@ export class DockerSource implements Source {
     const { processor, job, clock } = this.#deps;
     const isUnread = createUnreadFilter(state.cursor);
     const logs = new DockerLogs(response);
+    const recordPosition = () =>
+      processor.recordPosition(`cursor-${state.id}`, toPosition(state.cursor));
     let bytes = 0;
     try {
       for await (const chunk of response.chunks) {
@@ -381,13 +388,17 @@ export class DockerSource implements Source {
         const nowNs = clock.now();
         try {
           for (const line of logs.add(chunk)) {
-            if (skips?.mayFollowSkip(logs.latestNs, line.text.length, nowNs, fileBytes))
-              return undefined;
+            if (skips?.mayFollowSkip(logs.latestNs, line.text.length, nowNs, fileBytes)) {
+              recordPosition();
+              // Once the container is removed, this response is all that is left of its log.
+              if ((await this.#probe(state, signal)) !== "deleted") return undefined;
+              skips = undefined;
+            }
             if (untilNs !== undefined && (line.time ?? 0n) >= untilNs) return undefined;
             if (isUnread(line)) this.#processLine(state, line, logs.unfinishedNs);
           }
         } finally {
-          processor.recordPosition(`cursor-${state.id}`, toPosition(state.cursor));
+          recordPosition();
         }
         await processor.waitForCapacity(job, signal);
       }

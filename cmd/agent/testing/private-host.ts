@@ -42,7 +42,7 @@ echo '{"runtimes": {"plain": {"path": "/run/runtime"}}, "default-runtime": "plai
 dockerd --config-file=/run/daemon.json -H "unix://$PWD/engine.sock" --data-root="$PWD/engine" --storage-driver=vfs \
   --bridge=none --iptables=false --ip6tables=false --ip-forward=false`;
 
-export interface PrivateHost extends AsyncDisposable {
+interface PrivateHost extends AsyncDisposable {
   readonly dockerSocket: string;
   /** A datagram socket for syslog messages, which journald stores in the folder's `journal`. */
   readonly syslogSocket: string;
