@@ -343,3 +343,21 @@ auth:
     assert.doesNotMatch((await send("reader", `explain?query={app="a"}`)).text, /hunter2/);
   });
 });
+
+test("a tenant's limits name no streams to a user with selectors", async () => {
+  const extraYaml = `auth_enabled: false
+limits_config: {retention_stream: [{selector: '{team="bank"}', period: 48h}]}
+auth:
+  tokens:
+    - {sha256: "${sha256("all")}", read: ["*"]}
+    - {sha256: "${sha256("team")}", read: ["*"], selectors: ['{team="shop"}']}
+`;
+  await withServer({ extraYaml }, async ({ url }) => {
+    for (const path of ["/loki/api/v1/drilldown-limits", "/config/tenant/v1/limits"])
+      for (const name of ["all", "team"]) {
+        const { text } = await sendRequest(url + path, { authorization: bearer(name) });
+        assert.match(text, /max_query_series/);
+        assert.equal(text.includes("bank"), name === "all", `${name} ${path}`);
+      }
+  });
+});

@@ -4,11 +4,16 @@
  */
 import { writeYaml } from "../../config/write-yaml.ts";
 import { textResponse } from "../http/errors.ts";
+import { getLabelPolicy } from "../http/label-policy.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
 import { type Route, type RouteCall, route } from "../http/route.ts";
 import { jsonResponseDoc, METADATA_GROUP, textResponseDoc } from "../http/route-docs.ts";
 import type { HttpSettings, LimitsPage, Services } from "../http/services.ts";
 import { resolveTenant, TENANT_HEADER } from "../http/tenant.ts";
+
+/** The limits that name streams, queries or receivers, which may be those of another team. */
+const REVEALING_KEYS =
+  /^(retention_stream|blocked_queries|policy_stream_mapping|ruler_alertmanager_config)$/;
 
 export function drilldownRoutes(
   limits: LimitsPage,
@@ -20,7 +25,7 @@ export function drilldownRoutes(
 
   function drilldown(call: RouteCall): Response {
     const body = {
-      limits: limits.getPublished(getTenant(call)),
+      limits: restrict(limits.getPublished(getTenant(call)), call),
       pattern_ingester_enabled: patterns !== undefined,
       version: admin.build.version,
     };
@@ -42,7 +47,7 @@ export function drilldownRoutes(
     route(
       ["GET"],
       "/config/tenant/v1/limits",
-      (call) => textResponse(200, writeYaml(limits.getAll(getTenant(call)))),
+      (call) => textResponse(200, writeYaml(restrict(limits.getAll(getTenant(call)), call))),
       {
         ...METADATA_GROUP,
         tenants: "one",
@@ -51,4 +56,13 @@ export function drilldownRoutes(
       },
     ),
   ];
+}
+
+/** Removes what a caller with a label policy may not see. */
+function restrict<T>(
+  limits: Readonly<Record<string, T>>,
+  { request }: RouteCall,
+): Readonly<Record<string, T>> {
+  if (getLabelPolicy(request) === undefined) return limits;
+  return Object.fromEntries(Object.entries(limits).filter(([name]) => !REVEALING_KEYS.test(name)));
 }
