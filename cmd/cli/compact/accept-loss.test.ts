@@ -51,6 +51,11 @@ for (const [name, damage] of Object.entries(DAMAGES)) {
         const readable = partial.stdout.split("\n").length - 1;
         assert.equal(readable > 0, name === "with a flipped bit");
         assert.equal((await lokits([...query, ...store, "--no-strict"], { cwd })).code, 0);
+        const tail = await lokits(["tail", QUERY, "--limit", `${LINES}`, "--addr", server.url], {
+          cwd,
+        });
+        assert.equal(tail.code, 1);
+        assert.match(tail.stderr, /earlier lines are missing/);
         for (const logs of [openServer(server.url), await openBucket(store[1]!)])
           await assert.rejects(Array.fromAsync(logs.lines(QUERY)), /the result is incomplete/);
 

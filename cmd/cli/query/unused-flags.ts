@@ -53,8 +53,9 @@ export function checkUnusedFlags(flags: Flags, { source, isMetric, isInstant }: 
     [
       isFollowed,
       "with --follow",
-      [...FAIL_ON_FLAGS, ...COUNT_FLAGS, "explain", "analyze", "stats", "strict", "now"],
+      [...FAIL_ON_FLAGS, ...COUNT_FLAGS, "explain", "analyze", "stats", "now"],
     ],
+    [isFollowed && source === "files", "with --follow", ["strict"]],
     [
       isFollowed && source === "server",
       "with --follow",

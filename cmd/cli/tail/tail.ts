@@ -7,6 +7,7 @@ import { existsSync, statSync } from "node:fs";
 import { type ArgsDef, defineCommand } from "citty";
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { NS_PER_SECOND } from "../../../core/model/time.ts";
+import { STRICT_HEADER } from "../../../core/model/warnings.ts";
 import { Client, withParams } from "../../client/client.ts";
 import {
   CLIENT_ARGS,
@@ -23,7 +24,7 @@ import { type Flags, parseFlags, rejectExtraArgs, UsageError } from "../../termi
 import { logToStderr, warn } from "../../terminal/stderr-log.ts";
 import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
 import { SCREEN_LINES } from "../query/query-args.ts";
-import { LINE_FORMAT_ARGS, REPEATABLE_LINE_FLAGS } from "../query/query-flags.ts";
+import { LINE_FORMAT_ARGS, REPEATABLE_LINE_FLAGS, STRICT_ARG } from "../query/query-flags.ts";
 import { withSyntaxHint } from "../query/syntax-hints.ts";
 import {
   CLOSE_ABNORMAL,
@@ -58,6 +59,7 @@ const args: ArgsDef = {
     description: "Seconds to wait for late lines, 0 to 5",
     default: "0",
   },
+  strict: STRICT_ARG,
   ...LINE_FORMAT_ARGS,
 };
 
@@ -112,7 +114,9 @@ export async function follow(flags: Flags, query: string): Promise<number> {
   };
   const stop = new AbortController();
   onStop(["SIGINT"], () => stop.abort());
-  const client = new Client(parseClientOptions(flags));
+  const server = parseClientOptions(flags);
+  const headers = { ...server.headers, [STRICT_HEADER]: `${flags.isEnabled("strict")}` };
+  const client = new Client({ ...server, headers });
   // A tail replays only a few lines, so the others of a requested range must be queried.
   const printsWholeRange = flags.wasPassed("limit")
     ? flags.integer("limit") === 0
