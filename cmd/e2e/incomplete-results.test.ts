@@ -101,7 +101,9 @@ test(
 
 /** Stands in for Grafana, which adds the data source's headers to each request. */
 function serveDataSourceProxy(upstream: string, errors: string[]) {
-  const [{ secureJsonData, ...source }] = parse(codeBlocks("docs/grafana.md")[0]!.text).datasources;
+  const [{ secureJsonData, ...source }] = parse(
+    codeBlocks("docs/query/grafana.md")[0]!.text,
+  ).datasources;
   return Bun.serve({
     hostname: "127.0.0.1",
     port: 0,

@@ -30,15 +30,15 @@ const SETTINGS_INTRO = `# Settings
 
 ${GENERATED}
 
-Every setting that has an effect, with its type, default, flag and environment variable. Start with the [configuration guide](../configuration.md).
+Every setting that has an effect, with its type, default, flag and environment variable. Start with the [configuration guide](../start/configuration.md).
 Loki's other settings are [accepted without effect](ignored-settings.md).
 
 - Defaults are those of a file with \`schema_config\`: Loki 2.9.1's, except for \`ingester.chunk_encoding\`, and 3.7.6's for newer settings.
-  The default server [differs](../configuration.md#lokis-files); \`/config\` shows the values in force.
+  The default server [differs](../start/configuration.md#lokis-files); \`/config\` shows the values in force.
 - Flags override variables, which override the file. A specific setting overrides \`common\`.
 - Variables take the same values as flags; lists are separated by commas. An unknown \`LOKITS_\` variable causes a warning.
 - Durations shown as \`1h30m\` take units from \`ns\` to \`h\`, those shown as \`1d12h\` from \`ms\` to \`y\`. Sizes are powers of 1024.
-- \`limits_config\` applies to each tenant separately, and can be [overridden per tenant](../authentication.md#per-tenant-limits).
+- \`limits_config\` applies to each tenant separately, and can be [overridden per tenant](../secure/authentication.md#per-tenant-limits).
 
 ## Process flags
 
@@ -49,7 +49,7 @@ const IGNORED_SETTINGS_INTRO = `# Settings without effect
 ${GENERATED}
 
 lokits accepts these settings so that Loki's files load unchanged. Changing one from its default logs a warning with the reason,
-except for [those that stop the start](../configuration.md#precedence-and-checks).
+except for [those that stop the start](../start/configuration.md#precedence-and-checks).
 \`block.*\` stands for everything in the block, and \`block.{a, b}\` for \`block.a\` and \`block.b\`. All others are in [Settings](settings.md).
 
 | Reason | Settings |

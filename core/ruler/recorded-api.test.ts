@@ -91,7 +91,7 @@ interface DeliberateDifference {
   assertInstead(response: RecordedResponse, lokiResponse: RecordedResponse): void;
 }
 
-/** docs/ruler-differences.md gives the reasons for these. */
+/** docs/reference/ruler-differences.md gives the reasons for these. */
 const DELIBERATE_DIFFERENCES: readonly DeliberateDifference[] = [
   {
     // Loki drops a rule's `keep_firing_for`, and lokits keeps it.

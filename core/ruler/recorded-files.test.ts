@@ -2,7 +2,7 @@
  * Evaluates rule files over the same lines and at the same timestamps as a recorded run of Loki,
  * and compares the API responses, notifications and written series. Times are seconds from the
  * recording's time 0. In recorded text, `{{…}}` is a placeholder for a value that varies, such as a
- * timestamp. docs/ruler-differences.md lists the differences.
+ * timestamp. docs/reference/ruler-differences.md lists the differences.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

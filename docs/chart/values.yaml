@@ -1,4 +1,4 @@
-# The guide to this chart is docs/kubernetes.md.
+# The guide to this chart is docs/deploy/kubernetes.md.
 
 # `single` runs one process. `cluster` runs `cluster.replicas` processes and keeps three copies of
 # each unflushed line. An upgrade from `single` to `cluster` keeps all data.

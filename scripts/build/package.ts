@@ -1,4 +1,4 @@
-/** Makes the packages that docs/install.md describes, and prints their paths. */
+/** Makes the packages that docs/start/install.md describes, and prints their paths. */
 import { mkdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";

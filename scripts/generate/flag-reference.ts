@@ -12,7 +12,7 @@ const HEADER = `# Command flags
 <!-- Generated. Update with: RECORD=1 bun test ./cmd/cli/help -->
 
 \`lokits COMMAND --help\` shows the same flags with examples. Flags that override configuration keys are listed under [settings](settings.md),
-and \`lokits ingest -help\` lists those of the [agent](../agent.md). See [commands](commands.md) for exit codes.`;
+and \`lokits ingest -help\` lists those of the [agent](../send/agent.md). See [commands](commands.md) for exit codes.`;
 
 export async function renderFlagReference(
   commands: readonly CommandDescription[],

@@ -1,4 +1,4 @@
-/** Names the entries of docs/logql-differences.md that can change the result of a query. */
+/** Names the entries of docs/reference/logql-differences.md that can change the result of a query. */
 
 import { Pacer } from "../../../core/lib/concurrency/pacer.ts";
 import { printLabels } from "../../../core/lib/labels/labels.ts";

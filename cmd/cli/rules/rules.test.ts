@@ -22,11 +22,11 @@ test("the manual's example test passes, and a failing test prints the difference
   inFolder(async (cwd) => {
     const example = (page: string) =>
       /```yaml\n(.*?)```/s.exec(readFileSync(join(import.meta.dirname, page), "utf8"))![1]!;
-    writeFileSync(join(cwd, "shop.yaml"), example("../../../docs/alerting.md"));
-    writeFileSync(join(cwd, "right.yaml"), example("../../../docs/rule-tools.md"));
+    writeFileSync(join(cwd, "shop.yaml"), example("../../../docs/alert/alerting.md"));
+    writeFileSync(join(cwd, "right.yaml"), example("../../../docs/alert/rule-tools.md"));
     writeFileSync(
       join(cwd, "wrong.yaml"),
-      example("../../../docs/rule-tools.md").replace("severity: page", "severity: mail"),
+      example("../../../docs/alert/rule-tools.md").replace("severity: page", "severity: mail"),
     );
     const { code, stdout, stderr } = await lokits(["rules", "test", "."], { cwd });
     assert.deepEqual([code, stderr], [1, "1 test passed, 1 failed\n"]);

@@ -31,7 +31,10 @@ auth:
   tokens: [{name: shipper, token_file: ${folder}/token, read: ["*"], write: ["*"]}]
 `);
     try {
-      const manual = await readFile(new URL("../../../docs/web-ui.md", import.meta.url), "utf8");
+      const manual = await readFile(
+        new URL("../../../docs/query/web-ui.md", import.meta.url),
+        "utf8",
+      );
       const location = /```nginx\n([^`]+)/
         .exec(manual)![1]!
         .replace("http://127.0.0.1:3100", server.url);

@@ -11,10 +11,14 @@ const JSON_LINES = '{app="web"} | json';
 /** Returns each line of the manual's `logql` code blocks, and the examples of the additions. */
 async function readExamples(): Promise<string[]> {
   const readPage = (name: string) => readFile(new URL(name, DOCS), "utf8");
-  const names = (await readdir(DOCS)).filter((name) => name.endsWith(".md"));
+  const names = (await readdir(DOCS, { recursive: true })).filter(
+    (name) => name.endsWith(".md") && !/^(design|reference)\//.test(name),
+  );
   const manual = (await Promise.all(names.map(readPage))).join("\n");
   const blocks = Array.from(manual.matchAll(/^```logql\n(.*?)\n```/gms), ([, block]) => block!);
-  const additions = /## Additions\n\n(.*?)\n\n/s.exec(await readPage("logql-differences.md"))![1]!;
+  const additions = /## Additions\n\n(.*?)\n\n/s.exec(
+    await readPage("reference/logql-differences.md"),
+  )![1]!;
   // Take the table's code spans that are queries. Unescape their pipes, and fill in the
   // placeholders so that they match the demo logs.
   const inTable = Array.from(additions.matchAll(/`([^`]*)`/g), ([, code]) => code!)

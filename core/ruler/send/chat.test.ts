@@ -225,7 +225,10 @@ test("a chat service's rejection of the default body is reported with the remedy
 });
 
 test("the manual's templates give Teams a card and Google Chat only text, in which logs cannot mention", () => {
-  const page = readFileSync(new URL("../../../docs/notifications.md", import.meta.url), "utf8");
+  const page = readFileSync(
+    new URL("../../../docs/alert/notifications.md", import.meta.url),
+    "utf8",
+  );
   const lines = `<users/all> "${"語".repeat(20_000)}`;
   const notification = createTestNotification(0, [["alertname", "A"]], "https://logs.example/");
   notification.alert.lines = lines;

@@ -1,6 +1,6 @@
 /**
  * Parses a rule unit test file: promtool's format, with log lines in place of series
- * (docs/rule-tools.md).
+ * (docs/alert/rule-tools.md).
  */
 import type { YamlNode } from "../../config/yaml.ts";
 import { floatError, parseGoFloat } from "../../lib/go/float.ts";

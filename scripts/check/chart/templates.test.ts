@@ -158,7 +158,7 @@ test("a retention period that was inactive in Loki is not silently applied", { s
 });
 
 test("the values in the Kubernetes guide give valid configurations", { skip }, async () => {
-  const examples = codeBlocks("docs/kubernetes.md").filter(({ info }) => info === "yaml");
+  const examples = codeBlocks("docs/deploy/kubernetes.md").filter(({ info }) => info === "yaml");
   assert.ok(examples.length >= 3);
   for (const { text } of examples) {
     const { warnings } = await load(renderConfig(parse(text)));

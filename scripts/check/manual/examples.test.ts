@@ -83,7 +83,7 @@ test("every command in the manual exists and takes the flags shown", async () =>
 });
 
 test("the metrics on the monitoring page are declared", () => {
-  const named = readPage("docs/monitoring.md").match(/\bloki(ts)?_\w+/g)!;
+  const named = readPage("docs/operate/monitoring.md").match(/\bloki(ts)?_\w+/g)!;
   assert.deepEqual(
     // A histogram's `_count` series is declared under the histogram's own name.
     named.filter((name) => !FAMILIES.has(name.replace(/_count$/, ""))),

@@ -14,9 +14,12 @@ import { codeBlocks, readPage } from "./pages.ts";
 
 const REFERENCE = "docs/reference/logql.md";
 const TEMPLATES = "docs/reference/templates.md";
-const BLOCKS = ["docs/logql.md", "docs/reference/logql-recipes.md", REFERENCE, TEMPLATES].flatMap(
-  codeBlocks,
-);
+const BLOCKS = [
+  "docs/query/logql.md",
+  "docs/reference/logql-recipes.md",
+  REFERENCE,
+  TEMPLATES,
+].flatMap(codeBlocks);
 const RANGE = { from: "2026-01-01T11:00:00Z", to: "2026-01-01T12:00:00Z" };
 
 test("every LogQL example has a result on the demo", () =>

@@ -26,7 +26,9 @@ const REQUIRED_SETTINGS = {
 
 for (const [marker, settings] of Object.entries(REQUIRED_SETTINGS)) {
   test(`the shipper example with ${marker} overrides the defaults that drop lines`, () => {
-    const { text } = codeBlocks("docs/sending-logs.md").find(({ text }) => text.includes(marker))!;
+    const { text } = codeBlocks("docs/send/sending-logs.md").find(({ text }) =>
+      text.includes(marker),
+    )!;
     for (const setting of settings) assert.match(text, setting);
   });
 }

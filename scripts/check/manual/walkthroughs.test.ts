@@ -125,14 +125,14 @@ test("getting started leads from a container's exception to a message in chat", 
 
 test("the tour, backup, agent and sizing walkthroughs run as written", () =>
   runWalkthrough(
-    scriptForPage("tour"),
-    scriptForPage("backup"),
+    scriptForPage("start/tour"),
+    scriptForPage("operate/backup"),
     `lokits query '{app="hello"}' --store copy -o raw | grep -x 'it works'`,
     "mkdir -p /var/log/shop",
     "echo 'from a file' > /var/log/shop/a.log",
-    scriptForPage("sending-logs"),
+    scriptForPage("send/sending-logs"),
     waitForLine('{app="shop"}', "from a file"),
-    scriptForPage("sizing"),
+    scriptForPage("deploy/sizing"),
   ));
 
 test(
@@ -140,14 +140,17 @@ test(
   { skip: !existsSync(join(MINIO, "mc")) && WITHOUT_MINIO },
   () =>
     runWalkthrough(
-      scriptForPage("production"),
+      scriptForPage("start/production"),
       "until grep 'ERROR card declined' alerts.json; do sleep 1; done",
     ),
 );
 
 test("the alerting walkthrough runs as written", () =>
-  runWalkthrough(scriptForPage("alerting"), "grep Timeouts .stdout"));
+  runWalkthrough(scriptForPage("alert/alerting"), "grep Timeouts .stdout"));
 
 test("the monitoring walkthrough runs as written", { skip: skipIfMissing("promtool") }, () =>
-  runWalkthrough(`cp '${ROOT}/docs/chart/monitoring/rules.yaml' .`, scriptForPage("monitoring")),
+  runWalkthrough(
+    `cp '${ROOT}/docs/chart/monitoring/rules.yaml' .`,
+    scriptForPage("operate/monitoring"),
+  ),
 );
