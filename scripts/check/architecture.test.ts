@@ -24,7 +24,7 @@ test("the architecture page names every folder of core and adapters", () => {
 test("the architecture page lists every file that must change to add a LogQL stage", () => {
   // `decolorize` serves as the sample stage. Its own file, tests, generated code and keyword lists
   // are exempt.
-  const exempt = /(test|decolorize|gen|advice|pretty)\.ts$|testing\//;
+  const exempt = /(test|decolorize|gen|advice|diagnosis|pretty)\.ts$|testing\//;
   const unlisted = ["core/logql", "core/query/engine"]
     .flatMap((folder) =>
       readdirSync(join(root, folder), { recursive: true }).map((name) => `${folder}/${name}`),

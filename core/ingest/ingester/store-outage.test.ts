@@ -138,8 +138,11 @@ test("pushes are slowed down while a working store keeps falling behind", async 
   const put = machine.objects.put.bind(machine.objects);
   let lastPut = Promise.resolve();
   machine.objects.put = async (...args) => {
-    lastPut = lastPut.then(() => machine.clock.sleep(18_000));
-    await lastPut;
+    // The store is slow for large objects, and a claim is small.
+    if (!args[0].startsWith("lokits/uploads/")) {
+      lastPut = lastPut.then(() => machine.clock.sleep(18_000));
+      await lastPut;
+    }
     return await put(...args);
   };
   await pushLines(5 * 60);

@@ -145,6 +145,8 @@ test("a chunk whose oldest table is already deleted is counted once when it expi
       // This pass compacts the later tables, and so cuts the long chunk into its three last days.
       assert.deepEqual(unconfirmed.withheldRemovals.total, { chunks: 4, lines: 13, bytes: 4096 });
       assert.deepEqual(unconfirmed.removals.total.chunks, 0);
+      // Each pass has the same random seed, so its mark files need another time in their keys.
+      await env.clock.advance(1);
     } else await env.clock.advance(8 * DAY_MS);
     const options = env.passOptions({ confirmed: true });
     const preview = await applyRetention({ ...options, dryRun: true });

@@ -163,8 +163,8 @@ test("a server catches up after a crash and after a failed build, and reports co
   await wait();
   assert.deepEqual(await coveredRows(), [4, 4]);
   assert.match(meter.print(), /^lokits_segment_coverage_ratio 1$/m);
-  // The third write of a flush is the segment, after the chunk and the index file.
-  env.objects.faults.add({ op: "put", nth: 3 });
+  // The fourth write of a flush is the segment, after the claim, the chunk and the index file.
+  env.objects.faults.add({ op: "put", nth: 4 });
   await flush(fourLineChunk("c", 1));
   assert.deepEqual(await coveredRows(), [4, 4, 0]);
   await wait();
