@@ -69,7 +69,7 @@ export function openFiles(
   patterns: string | readonly string[],
   options: Api.FileOptions = {},
 ): Api.Logs {
-  const { labels = {}, timeFormat, multiline, plain, onWarning = warn } = options;
+  const { labels = {}, timeFormat, multiline, plain, encoding, onWarning = warn } = options;
   const names = [patterns].flat();
   // An empty list would read standard input, which belongs to the host application.
   if (names.length === 0) throw new Error("openFiles() needs at least one file, folder or glob");
@@ -79,6 +79,7 @@ export function openFiles(
     layout: timeFormat,
     isMultiline: multiline === true,
     isPlain: plain === true,
+    encoding,
     onDisorder: onWarning,
     onNote: () => {},
   };

@@ -105,6 +105,8 @@ export interface FileOptions extends CommonOptions {
   readonly multiline?: boolean;
   /** Reads exports, such as JSON arrays and CSV, as plain lines. */
   readonly plain?: boolean;
+  /** The encoding of files without a byte order mark, such as `windows-1252`. The default is UTF-8. */
+  readonly encoding?: string;
 }
 
 export interface ServerOptions extends CommonOptions {

@@ -32,6 +32,7 @@ for (const [name, bytes] of Object.entries(VALID_ENCODINGS)) {
 
 const INVALID: Readonly<Record<string, [Uint8Array, RegExp]>> = {
   "Latin-1": [Buffer.from(`a: b\n${TEXT}`, "latin1"), /line 2: invalid UTF-8/],
+  "UTF-16 without a byte order mark": [Buffer.from("a: b\n", "utf16le"), /line 1: invalid UTF-8/],
   "UTF-16 that ends in the middle of a character": [
     utf16(TEXT, "little").subarray(0, -1),
     /invalid UTF-16/,

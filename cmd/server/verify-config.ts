@@ -4,7 +4,7 @@
  */
 
 import { constants } from "node:fs";
-import { access, readFile, stat } from "node:fs/promises";
+import { access, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { assertTls } from "../../adapters/runtime/bun/tls-proxy.ts";
 import type { Config } from "../../core/config/config.ts";
@@ -15,6 +15,7 @@ import { NOOP_LOGGER } from "../../core/ports/logger.ts";
 import { findRingBackend, sharesRings } from "../../core/server/settings/ring-settings.ts";
 import { withKeysInError } from "../platform/error-keys.ts";
 import { runtime } from "../platform/runtime.ts";
+import { readTextFile } from "../platform/text-file.ts";
 import { openNamedStore } from "../stores/named-store.ts";
 import { openConfigured } from "../stores/store-config.ts";
 import { getClusterAuth } from "./auth/cluster-auth.ts";
@@ -88,18 +89,16 @@ async function checkMemberTls(config: Config, roles: readonly Role[]): Promise<v
 async function checkTls(config: Config, block: ListenerBlock): Promise<void> {
   if (!isTlsEnabled(config, block)) return;
   await withKeysInError(describeTlsSettings(config, block), async () =>
-    assertTls(await readListenerTls(config, readText, block)),
+    assertTls(await readListenerTls(config, readTextFile, block)),
   );
 }
 
 async function checkCredentials(config: Config): Promise<void> {
   if (!hasAuthentication(config)) return;
   const loader = new CredentialLoader(config, { clock: runtime.clock, logger: NOOP_LOGGER });
-  await withKeysInError("auth", () => loader.loadSettings(readText));
+  await withKeysInError("auth", () => loader.loadSettings(readTextFile));
   await openOidc(config);
 }
-
-const readText = (path: string) => readFile(path, "utf8");
 
 /**
  * Checks that the server could write to its folders, without creating or locking anything. Throws

@@ -3,9 +3,10 @@
  * logcli, it takes the storage schema from a YAML file in the bucket instead of the local
  * configuration.
  */
-import { readFile } from "node:fs/promises";
+
 import { replaceSchemaConfig } from "../../core/config/replace-schema-config.ts";
 import { literalTenant, SINGLE_TENANT } from "../../core/model/tenant.ts";
+import { readTextFile } from "../platform/text-file.ts";
 import { UsageError } from "../terminal/flags.ts";
 import { resolveStores } from "./open-buckets.ts";
 
@@ -32,7 +33,7 @@ export async function createRemoteSchemaConfigReader(
   if (location.config === undefined)
     throw new UsageError("--remote-schema needs --config.file; --store alone finds its schema");
   const schema = await fetchRemoteSchema(location);
-  return async (path) => replaceSchemaConfig(await readFile(path, "utf8"), schema);
+  return async (path) => replaceSchemaConfig(await readTextFile(path), schema);
 }
 
 async function fetchRemoteSchema(location: BucketLocation): Promise<string> {

@@ -7,6 +7,8 @@ export interface LogFile {
   readonly modifiedMs: number;
   /** The stored size in bytes, if known. */
   readonly size: number | undefined;
+  /** The encoding that the user named. A byte order mark overrides it, and the default is UTF-8. */
+  readonly encoding?: string | undefined;
   /** Reads from the start; a pipe can be opened only once. Rejects if the file is unreadable. */
   open(): Promise<ByteStream>;
   /** Reads from a byte offset. Present only if the file is seekable. */

@@ -13,11 +13,11 @@ import { READ_BLOCK_BYTES } from "../../../core/agent/processor.ts";
 import { crc32c } from "../../../core/lib/bytes/crc32c.ts";
 import type { ByteStream } from "../../../core/ports/log-file.ts";
 import { errorMessage, type SourceDeps } from "../sources/source.ts";
-import { detectTextEncoding } from "./detect-encoding.ts";
 import { LineSplitter } from "./line-splitter.ts";
 import type { CompressedFile } from "./rotated-files.ts";
 import { type FilePosition, toPosition } from "./saved-offsets.ts";
 import { buildDestinations, type FileTarget } from "./tailer.ts";
+import { checkTextFile } from "./text-check.ts";
 
 /** The recovery work for one log, whose original path is `name`. */
 export interface Recovery {
@@ -121,9 +121,7 @@ export class CompressedRotations {
     const text = await DecompressedWindow.open(path);
     try {
       await text.seek(position.offset, signal);
-      const splitter = LineSplitter.forEncoding(
-        detectTextEncoding(text.head, targets[0]!.encoding),
-      );
+      const splitter = LineSplitter.forEncoding(checkTextFile(text.head, targets[0]!.encoding));
       for (let readSize = READ_BLOCK_BYTES; !signal.aborted; ) {
         const upcomingBytes = await text.peek(readSize);
         const isLast = upcomingBytes.length < readSize;

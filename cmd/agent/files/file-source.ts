@@ -14,12 +14,12 @@ import type { Meter } from "../../../core/ports/meter.ts";
 import { errorMessage, type Source, type SourceDeps } from "../sources/source.ts";
 import { CompressedFiles } from "./compressed-files.ts";
 import { CompressedRotations } from "./compressed-rotations.ts";
-import { isCompressedName, NotTextError } from "./detect-encoding.ts";
 import { FileMatcher, POLLS_PER_SECOND } from "./file-matcher.ts";
 import { guessOriginalNames } from "./rotated-files.ts";
 import { describeFileTargets, type FileProgress, recordFileMetrics } from "./status.ts";
 import type { FileTailer, FileTarget } from "./tailer.ts";
 import { DRAIN_MS, TailerManager } from "./tailer-manager.ts";
+import { isCompressedName, NotTextError } from "./text-check.ts";
 
 /** The read loop yields to sockets and timers after this long. */
 const TIME_SLICE_MS = 5;

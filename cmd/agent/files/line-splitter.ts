@@ -9,7 +9,6 @@ import type { FileBlock, LineEndFinder } from "../../../adapters/disk/tailed-fil
 import type { Lines } from "../../../core/agent/entry-writer.ts";
 import { LineBounds } from "../../../core/analysis/logfile/line-splitter.ts";
 import { ByteWriter } from "../../../core/lib/bytes/writer.ts";
-import { createDecoder, type Decoder } from "./decoder.ts";
 
 const NEWLINE = 10;
 const UTF8_BOM = [0xef, 0xbb, 0xbf];
@@ -33,7 +32,7 @@ export class LineSplitter {
   /** Returns the length of the complete lines in a block. It is set only for UTF-16. */
   readonly findLineEnd: LineEndFinder | undefined;
   /** Undefined for UTF-8, which needs no conversion. */
-  readonly #decoder: Decoder | undefined;
+  readonly #decoder: TextDecoder | undefined;
   readonly #utf16Newline: BytePair | undefined;
   /** The starts and ends of the current block's lines. Its arrays are reused for every block. */
   readonly #bounds = new LineBounds();
@@ -48,8 +47,8 @@ export class LineSplitter {
   }
 
   private constructor(encoding: string) {
-    if (encoding === "") return;
-    this.#decoder = createDecoder(encoding);
+    if (encoding === "" || encoding === "utf-8") return;
+    this.#decoder = new TextDecoder(encoding);
     const newline = UTF16_NEWLINES[this.#decoder.encoding];
     this.#utf16Newline = newline;
     if (newline !== undefined) this.findLineEnd = (text) => findLastUtf16LineEnd(text, newline);
@@ -82,7 +81,7 @@ export class LineSplitter {
     return { text, starts, ends, count, offsets: starts };
   }
 
-  #splitAndConvert(text: Uint8Array, decoder: Decoder): SplitLines {
+  #splitAndConvert(text: Uint8Array, decoder: TextDecoder): SplitLines {
     const converted = new ByteWriter(text.length + 64);
     const offsets: number[] = [];
     let start = 0;

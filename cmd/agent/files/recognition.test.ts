@@ -1,6 +1,6 @@
 /**
  * Tests that the log-shipping agent recognises a log by its content after its name or inode has
- * changed, so that no line is lost or sent twice. Also covers sparse files and DOS encodings.
+ * changed, so that no line is lost or sent twice. Also covers sparse files and named encodings.
  */
 import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
@@ -164,12 +164,10 @@ test("lastlog and a named pipe are skipped with one warning each", () =>
     await expectLines("1");
   }));
 
-test("the agent decodes DOS code pages", () =>
+test("the agent skips UTF-16 without a byte order mark until its encoding is named", () =>
   withHarness(async ({ logPath, runAgentOnce, expectLines }) => {
-    for (const encoding of ["IBM437", "IBM850"]) {
-      // The byte 0x81 is "ü" in both code pages, but 0x9b is "¢" in 437 and "ø" in 850.
-      appendFileSync(logPath, Uint8Array.of(0x61, 0x81, 0x9b, 10));
-      await runAgentOnce({ scrape: `encoding: ${encoding}` });
-    }
-    await expectLines("aü¢", "aüø");
+    writeFileSync(logPath, "first ü\nsecond\n", "utf16le");
+    assert.match((await runAgentOnce()).join(), /encoding: utf-16le/);
+    await runAgentOnce({ scrape: "encoding: utf-16le" });
+    await expectLines("first ü", "second");
   }));

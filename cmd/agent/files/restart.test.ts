@@ -156,6 +156,7 @@ test("a partial line buffered by a stage at shutdown is read again, even in UTF-
     const add = (text: string) =>
       appendFileSync(logPath, `2026-01-01T00:00:00Z stdout ${text}\n`, "utf16le");
     const cri = { scrape: "pipeline_stages: [cri: {}]" };
+    writeFileSync(logPath, "\ufeff", "utf16le");
     // In the CRI format, P marks a partial line and F the final part.
     for (const text of ["F whole", "P first "]) add(text);
     await withAgent(() => expectLines("whole"), cri);

@@ -12,8 +12,8 @@ import { basename, dirname, extname, join, resolve } from "node:path";
 import { formatFileId, matchesFileId, tryStat } from "../../../adapters/disk/file-identity.ts";
 import { GlobScan, matchesPattern } from "../../../adapters/disk/glob.ts";
 import { FileMoved, TailedFile } from "../../../adapters/disk/tailed-file.ts";
-import { HEAD_BYTES, isCompressedName } from "./detect-encoding.ts";
 import type { FilePosition, SavedOffsets } from "./saved-offsets.ts";
+import { HEAD_BYTES, isCompressedName } from "./text-check.ts";
 
 interface Candidate {
   readonly file: TailedFile;

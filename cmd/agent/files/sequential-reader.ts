@@ -10,10 +10,8 @@ import {
 } from "../../../core/agent/processor.ts";
 import { asUtf8 } from "../../../core/analysis/logfile/encoding.ts";
 import { LineBounds, LineSplitter } from "../../../core/analysis/logfile/line-splitter.ts";
-import { utf8 } from "../../../core/lib/bytes/text.ts";
 import type { LogFile } from "../../../core/ports/log-file.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { createDecoder } from "./decoder.ts";
 
 const NEWLINE = 10;
 
@@ -21,7 +19,7 @@ export interface SequentialReadOptions {
   readonly processor: EntryProcessor;
   /** The jobs that receive each line, with the labels to attach. */
   readonly destinations: readonly Destination[];
-  /** The configured encoding. It may be empty for UTF-8 and UTF-16, which are detected. */
+  /** The configured encoding. It is empty for UTF-8. */
   readonly encoding: string;
   /** The number of leading lines that an earlier run has read. */
   readonly linesToSkip?: number;
@@ -79,17 +77,15 @@ export async function readSequentially(
 }
 
 async function* readBlocks(logs: readonly Pick<LogFile, "open">[], encoding: string) {
-  // `asUtf8` handles the UTF encodings and the empty default, so those need no decoder.
-  const decoder = /^(utf|$)/i.test(encoding) ? undefined : createDecoder(encoding);
   for (const log of logs) {
-    const stream = await asUtf8(await log.open());
+    const stream = await asUtf8(await log.open(), encoding);
     try {
       const blocks = new LineSplitter(stream, READ_BLOCK_BYTES);
       for (let text = await blocks.next(); text !== undefined; text = await blocks.next()) {
         // If the input breaks off without a newline, the last line is read later, when
         // the file is complete.
         if (stream.fault !== undefined && text.at(-1) !== NEWLINE) break;
-        yield decoder === undefined ? text : utf8(decoder.decode(text));
+        yield text;
       }
       if (stream.fault !== undefined) throw new Error(stream.fault);
     } finally {

@@ -16,7 +16,6 @@ import type { EntryProcessor } from "../../../core/agent/processor.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { SourceDeps } from "../sources/source.ts";
 import type { CompressedRotations } from "./compressed-rotations.ts";
-import { NotTextError } from "./detect-encoding.ts";
 import {
   compareContent,
   guessOriginalNames,
@@ -27,6 +26,7 @@ import {
 } from "./rotated-files.ts";
 import { type FilePosition, SavedOffsets, toPosition } from "./saved-offsets.ts";
 import { FileTailer, type FileTarget } from "./tailer.ts";
+import { NotTextError } from "./text-check.ts";
 
 /** How long a writer may keep appending to a renamed file before it reopens the log. */
 export const DRAIN_MS = 30_000;

@@ -11,9 +11,9 @@ import type { Reader } from "../../../core/agent/entry.ts";
 import { LabelSet } from "../../../core/agent/label-set.ts";
 import { formatRotatedSource, type Position } from "../../../core/agent/positions.ts";
 import type { Destination, EntryProcessor } from "../../../core/agent/processor.ts";
-import { checkSparseFile, detectTextEncoding, HEAD_BYTES } from "./detect-encoding.ts";
 import { LineSplitter } from "./line-splitter.ts";
 import { IMPORT_SUFFIX } from "./saved-offsets.ts";
+import { checkSparseFile, checkTextFile, HEAD_BYTES } from "./text-check.ts";
 
 /**
  * A set of files to tail, selected by the globs `path` and `exclude`, with their job and labels.
@@ -176,7 +176,7 @@ export class FileTailer implements Reader {
     if (this.#splitter !== undefined) return true;
     const head = this.file.readBytesAt(0, Math.min(this.file.size, HEAD_BYTES));
     if (head.length === 0 && this.file.offset === 0) return false;
-    const splitter = LineSplitter.forEncoding(detectTextEncoding(head, this.targets[0]!.encoding));
+    const splitter = LineSplitter.forEncoding(checkTextFile(head, this.targets[0]!.encoding));
     // Zeros are normal in UTF-16, for which `findLineEnd` is set. Otherwise they suggest a sparse
     // file.
     if (this.file.offset === 0 && splitter.findLineEnd === undefined && head.includes(0)) {

@@ -245,6 +245,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     "time-format",
     "multiline",
     "plain",
+    "encoding",
     "detect-level",
     "verify",
   ],

@@ -36,9 +36,11 @@ import { Progress } from "../../terminal/progress.ts";
 import { warn } from "../../terminal/stderr-log.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
 import {
+  ENCODING_ARG,
   getStore,
   MULTILINE_ARG,
   PLAIN_ARG,
+  parseEncodingFlag,
   parseLabelFlag,
   SERVER_FLAGS,
   TIME_FIELD_ARG,
@@ -88,6 +90,7 @@ const args: ArgsDef = {
   "time-format": TIME_FORMAT_ARG,
   multiline: MULTILINE_ARG,
   plain: PLAIN_ARG,
+  encoding: ENCODING_ARG,
   timezone: GLOBAL_ARGS["timezone"]!,
   quiet: { type: "boolean", alias: "q", description: "Do not show progress" },
 };
@@ -139,6 +142,7 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
     isMultiline: flags.isEnabled("multiline"),
     splitsIndented: true,
     isPlain: fromJson || flags.isEnabled("plain"),
+    encoding: parseEncodingFlag(flags),
     onReadError: warn,
     onNote: warn,
   });

@@ -26,6 +26,7 @@ import { parseSearchInput, translateForFiles } from "../../query/search-syntax.t
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { warn } from "../../terminal/stderr-log.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
+import { parseEncodingFlag } from "../query/query-flags.ts";
 import type { LogSource } from "./source.ts";
 
 /** Creates the source for the paths on the command line. Throws if one of them cannot be opened. */
@@ -42,6 +43,7 @@ export async function openFileSource(flags: Flags): Promise<LogSource> {
     labels: [],
     zone,
     layout: flags.text("time-format"),
+    encoding: parseEncodingFlag(flags),
     field: flags.text("timestamp-field"),
   };
   return {

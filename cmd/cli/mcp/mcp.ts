@@ -12,6 +12,7 @@ import {
 import { parseFlags, UsageError } from "../../terminal/flags.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
 import {
+  ENCODING_ARG,
   parseRemoteLocation,
   readsBucket,
   STORE_ARGS,
@@ -30,6 +31,7 @@ const args: ArgsDef = {
   ...CLIENT_ARGS,
   strict: STRICT_ARG,
   "time-format": TIME_FORMAT_ARG,
+  encoding: ENCODING_ARG,
   "timestamp-field": TIME_FIELD_ARG,
   timezone: GLOBAL_ARGS["timezone"]!,
 };
@@ -63,8 +65,8 @@ Examples:
       (sourceCount === 0 && flags.text("addr") === undefined && !readsBucket(flags))
     )
       throw new UsageError("specify one source: files, --store or --addr");
-    if (!hasFiles && ["time-format", "timestamp-field"].some(flags.wasPassed))
-      throw new UsageError("--time-format and --timestamp-field are for files");
+    if (!hasFiles && ["time-format", "timestamp-field", "encoding"].some(flags.wasPassed))
+      throw new UsageError("--encoding, --time-format and --timestamp-field are for files");
     const source = hasFiles
       ? await (await import("./file-source.ts")).openFileSource(flags)
       : await (await import("./remote-source.ts")).openServerOrBucket(parseRemoteLocation(flags), {

@@ -34,7 +34,12 @@ const UNLIMITED_QUERY: UserQuery = {
  */
 async function querySamples(
   names: string | readonly string[],
-  { text = "{}", zone = "UTC", ...overrides }: Partial<UserQuery> & { zone?: string } = {},
+  {
+    text = "{}",
+    zone = "UTC",
+    isPlain = false,
+    ...overrides
+  }: Partial<UserQuery> & { zone?: string; isPlain?: boolean } = {},
 ): Promise<{ lines: string[]; times: string[]; warnings: string[] }> {
   const warnings: string[] = [];
   const files = await openFiles(
@@ -42,6 +47,7 @@ async function querySamples(
     {
       labels: [],
       zone,
+      isPlain,
       onReadError: (text) => warnings.push(text),
       onNote: (text) => warnings.push(text),
     },
@@ -156,7 +162,7 @@ test("UTF-16 and byte order marks are decoded, and other bytes are preserved", a
   assert.deepEqual((await querySamples("encodings/crlf.log")).lines, ["a", "b"]);
   const latin = join(SAMPLES_DIR, "encodings/latin1.jsonl");
   const { warnings } = await querySamples("encodings/latin1.jsonl");
-  assert.match(warnings.join(), /latin1\.jsonl uses a legacy code page/);
+  assert.match(warnings.join(), /latin1\.jsonl has bytes that are not UTF-8.*--encoding/);
   const printed = execFileSync("sh", [
     "-c",
     `"$@" query Jos "$0" -q | od -An -c`,
@@ -170,9 +176,11 @@ test("UTF-16 and byte order marks are decoded, and other bytes are preserved", a
 test("folders are searched, and an unreadable file is reported without stopping the search", async () => {
   const { lines } = await querySamples("folders", { text: "ERROR in" });
   assert.deepEqual(lines.toSorted(), ["ERROR in d", "ERROR in sub"]);
-  assert.deepEqual((await querySamples("folders/nul.log", { text: "ERROR" })).lines, [
-    "one\0two ERROR",
-  ]);
+  await assert.rejects(querySamples("folders/nul.log"), /not UTF-8 text.*--encoding.*--plain/);
+  assert.deepEqual(
+    (await querySamples("folders/nul.log", { text: "ERROR", isPlain: true })).lines,
+    ["one\0two ERROR"],
+  );
   assert.deepEqual((await querySamples("folders/nonl.log", { text: "ERROR" })).lines, [
     "no newline ERROR",
   ]);

@@ -71,6 +71,7 @@ const LIMITED: readonly [args: string[], sources: string[]][] = [
   [["--timestamp-field", "ts"], ["files"]],
   [["--multiline"], ["files"]],
   [["--plain"], ["files"]],
+  [["--encoding", "utf-8"], ["files"]],
   [["--label", "a=b"], ["files"]],
   [
     ["--org-id", "fake"],

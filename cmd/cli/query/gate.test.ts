@@ -13,7 +13,7 @@ import { inFolder, lokits } from "../../testing/process.ts";
 
 const POD_LINE =
   '[pod/web/app] 2024-05-14T09:30:07Z {"msg":"no user info","level":"error","id":12345678901234567891,"stack":"a\\nb\\u0007"}\n';
-const FILES: Readonly<Record<string, string>> = {
+const FILES = {
   "empty.log": "",
   "month.log": "2024-05-01T00:00:00Z a\n2024-05-14T09:31:07Z boom\n2024-05-31T00:00:00Z b\n",
   "journal.log": 'May 14 09:30:07 web1 shop[12]: {"status":502}\n',
@@ -29,8 +29,13 @@ const FILES: Readonly<Record<string, string>> = {
   "indented.json": [200, 502]
     .map((status) => `${JSON.stringify({ status, ts: 1715679000 + status }, null, 2)}\n`)
     .join(""),
-  // A NUL after each character makes the second line UTF-16.
-  "mixed.log": `ERROR in the first part\n${"appended later\r\n".replace(/./gs, "$&\0")}`,
+  "mixed.log": Buffer.concat([
+    Buffer.from("\ufefffine\r\n", "utf16le"),
+    Buffer.from("ERROR appended later\r\n"),
+  ]),
+  // A NUL after each character makes this UTF-16.
+  "wide.log": "ERROR in all\r\n".replace(/./gs, "$&\0"),
+  "mac.log": "fine\rERROR\r",
   "pod.log": `${POD_LINE}[pod/web/proxy] 2024-05-14T09:30:08Z {"level":"info"}\n`,
 };
 const HOURLY_COUNT_QUERY = 'count_over_time({} |= "boom" [1h])';
@@ -144,7 +149,7 @@ const CASES: readonly { args: string[]; code: number; output: RegExp | string }[
   {
     args: ["error: could", "colour.log", FAIL_ON_MATCH],
     code: CONDITION_MET,
-    output: FILES["colour.log"]!,
+    output: FILES["colour.log"],
   },
   { args: ["error: no", "caret.log", FAIL_ON_MATCH], code: CONDITION_MET, output: /linker/ },
   { args: ["error: no", "late.log", FAIL_ON_MATCH], code: CONDITION_MET, output: /linker/ },
@@ -164,6 +169,23 @@ const CASES: readonly { args: string[]; code: number; output: RegExp | string }[
     code: 0,
     output: /^.*09:38:22.*\n$/,
   },
+  { args: ["ERROR", "wide.log", FAIL_ON_MATCH], code: COULD_NOT_CHECK, output: /--encoding/ },
+  {
+    args: ["ERROR", "wide.log", FAIL_ON_MATCH, "--plain"],
+    code: COULD_NOT_CHECK,
+    output: /--encoding/,
+  },
+  {
+    args: ["ERROR", "wide.log", FAIL_ON_MATCH, "--encoding", "utf-16le"],
+    code: CONDITION_MET,
+    output: "ERROR in all\n",
+  },
+  {
+    args: ["ERROR", "wide.log", "--encoding", "wide"],
+    code: USAGE_ERROR,
+    output: /unknown encoding/,
+  },
+  { args: ["-E", "^ERROR", "mac.log", FAIL_ON_MATCH], code: COULD_NOT_CHECK, output: /CR alone/ },
   { args: ["ERROR", "mixed.log", FAIL_ON_MATCH], code: COULD_NOT_CHECK, output: /mixes UTF-16/ },
   {
     args: ["x", "month.log", FAIL_ON_MATCH, "--since", "1h", "--allow-empty"],
@@ -171,7 +193,7 @@ const CASES: readonly { args: string[]; code: number; output: RegExp | string }[
     output: "",
   },
   { args: ["-iw", "ERROR", "colour.log", "-c"], code: 0, output: "1\n" },
-  { args: ["-E", "^error: c", "colour.log"], code: 0, output: FILES["colour.log"]! },
+  { args: ["-E", "^error: c", "colour.log"], code: 0, output: FILES["colour.log"] },
   {
     args: ["error", "colour.log", "-o", "github"],
     code: 0,
@@ -222,7 +244,7 @@ test("--fail-on-match exits with 3 if the query could not have matched", () =>
     const files = {
       app,
       steps: "##[group]Run tests\nfine\n",
-      colour: FILES["colour.log"]!,
+      colour: FILES["colour.log"],
       docker: '{"log":"got \\u003cnil\\u003e\\n","stream":"stdout"}\n',
       // A NUL after each character makes the last line UTF-16.
       wide: "fine\n".repeat(500) + "ERROR\r\n".replace(/./gs, "$&\0"),

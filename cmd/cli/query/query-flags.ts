@@ -61,6 +61,22 @@ export const PLAIN_ARG: ArgsDef[string] = {
   description: "Read files as plain lines, even exports such as JSON arrays and CSV",
 };
 
+export const ENCODING_ARG: ArgsDef[string] = {
+  type: "string",
+  description: "Encoding of files without a byte order mark, such as windows-1252 or utf-16le",
+};
+
+export function parseEncodingFlag(flags: Flags): string | undefined {
+  const name = flags.text("encoding");
+  try {
+    return name && new TextDecoder(name).encoding;
+  } catch {
+    throw new UsageError(
+      `--encoding: unknown encoding "${name}"; use a name such as windows-1252, shift_jis or utf-16le`,
+    );
+  }
+}
+
 /** Flags for searching. Except for -s, the short names are grep's. */
 export const SEARCH_ARGS: ArgsDef = {
   search: {
@@ -101,6 +117,7 @@ export const SEARCH_ARGS: ArgsDef = {
   "timestamp-field": TIME_FIELD_ARG,
   multiline: MULTILINE_ARG,
   plain: PLAIN_ARG,
+  encoding: ENCODING_ARG,
 };
 
 /** Flags for reading a bucket instead of a server. */

@@ -45,6 +45,7 @@ import { createOutput, Printer } from "./print.ts";
 import {
   buildPrinterOptions,
   type PrinterOptions,
+  parseEncodingFlag,
   parseGrepFlags,
   parseLabelFlag,
 } from "./query-flags.ts";
@@ -78,6 +79,7 @@ export async function searchFiles(
     field: flags.text("timestamp-field"),
     isMultiline: flags.isEnabled("multiline"),
     isPlain: flags.isEnabled("plain"),
+    encoding: parseEncodingFlag(flags),
     ...readMode,
     // Warnings about missing lines are printed even with --quiet.
     onReadError: warn,
@@ -341,11 +343,10 @@ async function anyMayHaveColours({ inputs }: InputFiles): Promise<boolean> {
 
 /** Any text can be searched for text, but only a log has times, levels and fields. */
 function listFormatWarnings(userQuery: UserQuery, { inputs }: InputFiles): string[] {
-  return inputs.flatMap(({ name, formatWarning, isBinary, hasInvalidUtf8 }) => {
-    if (formatWarning !== undefined && (isBinary || !readsOnlyText(userQuery)))
-      return formatWarning;
+  return inputs.flatMap(({ name, formatWarning, hasInvalidUtf8 }) => {
+    if (formatWarning !== undefined && !readsOnlyText(userQuery)) return formatWarning;
     return hasInvalidUtf8 && /[^\0-\x7f]/.test(userQuery.text)
-      ? `${name} is not UTF-8, so the query's non-ASCII characters may not match: convert it with iconv`
+      ? `${name} is not UTF-8, so the query's non-ASCII characters may not match: name its encoding with --encoding`
       : [];
   });
 }

@@ -22,6 +22,7 @@ const FILE_FLAGS = [
   "timestamp-field",
   "multiline",
   "plain",
+  "encoding",
   "label",
 ];
 

@@ -47,8 +47,10 @@ import {
 import { resolveTimezone } from "../../terminal/timezone.ts";
 import { reportIncomplete } from "../query/exit-code.ts";
 import {
+  ENCODING_ARG,
   hasBucketFlag,
   PLAIN_ARG,
+  parseEncodingFlag,
   parseRemoteLocation,
   readsBucket,
   STORE_ARGS,
@@ -120,6 +122,7 @@ const args: ArgsDef = {
   "time-format": TIME_FORMAT_ARG,
   "timestamp-field": TIME_FIELD_ARG,
   plain: PLAIN_ARG,
+  encoding: ENCODING_ARG,
   timezone: GLOBAL_ARGS["timezone"]!,
   quiet: { type: "boolean", alias: "q", description: "Do not show progress" },
 };
@@ -171,6 +174,7 @@ async function run(flags: Flags): Promise<number> {
       layout: flags.text("time-format"),
       field: flags.text("timestamp-field"),
       isPlain: flags.isEnabled("plain"),
+      encoding: parseEncodingFlag(flags),
       splitsIndented: true,
       bufferBytes: READ_SIZE_BYTES,
       onReadError: addNote,
@@ -253,7 +257,7 @@ function parseQueryArgument(flags: Flags): string | undefined {
         "specify either a query or files; to filter files, pipe lokits query -o raw into summary",
       );
     if (!flags.wasPassed("baseline"))
-      rejectFlags(flags, ["time-format", "timestamp-field", "plain"], "on a query");
+      rejectFlags(flags, ["time-format", "timestamp-field", "plain", "encoding"], "on a query");
     return expandAngleSelectors(first);
   }
   if (flags.wasPassed("addr") || hasBucketFlag(flags))

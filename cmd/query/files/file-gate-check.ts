@@ -88,7 +88,7 @@ async function findEncodedText(
       return lines.length > 0;
     };
     if (await hasLine(UTF16_FILTERS))
-      return "the input mixes UTF-16 with another encoding: some of its lines are unreadable";
+      return "the input mixes UTF-16 with another encoding, or is UTF-16 and needs --encoding: some of its lines are unreadable";
     const firstOtherStageIndex = stages.findIndex(({ kind }) => kind !== "line-filter");
     const filters = stages.slice(0, firstOtherStageIndex < 0 ? undefined : firstOtherStageIndex);
     // Only positive filters, such as `|=` and `|~`, can miss a line because of its encoding.

@@ -1,6 +1,6 @@
 /**
  * A log file or pipe that `lokits query` searches. Opening it samples the first lines to detect its
- * encoding, line prefixes and first timestamp. A regular file can then be read any number of times.
+ * line prefixes and first timestamp. A regular file can then be read any number of times.
  */
 
 import { createMemoryFile, spoolToTempFile } from "../../../adapters/disk/log-file.ts";
@@ -118,7 +118,7 @@ export class InputFile implements FileStream {
     }
     if (input.hasInvalidUtf8)
       options.onNote(
-        `${file.name} uses a legacy code page, not UTF-8: non-ASCII characters are printed unchanged and will not match`,
+        `${file.name} has bytes that are not UTF-8, which are passed on unchanged; name its encoding, as in --encoding windows-1252`,
       );
     return input;
   }

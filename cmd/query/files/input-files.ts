@@ -4,6 +4,7 @@
  */
 
 import { openLogFiles, openStandardInput, recordPipe } from "../../../adapters/disk/log-file.ts";
+import { BinaryFile } from "../../../core/analysis/logfile/log-reader.ts";
 import type { SplitOptions } from "../../../core/analysis/logfile/records/open-records.ts";
 import { createLabels } from "../../../core/lib/labels/labels.ts";
 import type { Label } from "../../../core/model/labels.ts";
@@ -22,6 +23,8 @@ export interface InputFilesOptions extends SplitOptions {
   readonly layout?: string | undefined;
   /** The JSON or logfmt field that contains the timestamp. */
   readonly field?: string | undefined;
+  /** The encoding of files without a byte order mark, if it is not UTF-8. */
+  readonly encoding?: string | undefined;
   /** Whether to join stack traces to the preceding line. */
   readonly isMultiline?: boolean;
   /** Whether to read exports line by line, like any other text. */
@@ -199,18 +202,22 @@ export async function openResolvedFiles(
     // As in logcli, any selector matches standard input, unless the user gave it labels.
     const isAny = path === "-" && labels.length === 0;
     try {
-      const input = await InputFile.open(file, {
-        stream,
-        isAny,
-        readerOptions,
-        onReadError,
-        onNote,
-        keepsOpen,
-      });
+      const input = await InputFile.open(
+        { ...file, encoding: options.encoding },
+        {
+          stream,
+          isAny,
+          readerOptions,
+          onReadError,
+          onNote,
+          keepsOpen,
+        },
+      );
       if (!input.isBinary || !foundInFolders.has(path)) inputs.push(input);
       else binaries.push(file.name);
     } catch (error) {
-      failures.push({ name: file.name, path, error });
+      if (error instanceof BinaryFile && foundInFolders.has(path)) binaries.push(file.name);
+      else failures.push({ name: file.name, path, error });
     }
   }
   const messages = failures.map(({ name, error }) => `${name}: ${describeFileError(error)}`);
@@ -220,7 +227,7 @@ export async function openResolvedFiles(
   const possibleLog = binaries.find((name) => !MEDIA_FILE.test(name));
   if (binaries.length > 0)
     onReadError(
-      `${binaries.length} binary files were skipped; name one to search it, such as ${possibleLog ?? binaries[0]}`,
+      `${binaries.length} binary files were skipped; to search one, such as ${possibleLog ?? binaries[0]}, name it with --encoding or --plain`,
     );
   return {
     inputs: inputs.sort(compareByAge),

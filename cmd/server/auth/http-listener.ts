@@ -2,7 +2,6 @@
  * Sets up authentication and TLS for the HTTP listener, and reloads their files when they change.
  */
 
-import { readFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import {
   getClientCertificate,
@@ -35,6 +34,7 @@ import { withKeysInError } from "../../platform/error-keys.ts";
 import { listen } from "../../platform/listen.ts";
 import { systemFetch } from "../../platform/network.ts";
 import { runtime } from "../../platform/runtime.ts";
+import { readTextFile } from "../../platform/text-file.ts";
 import { getClusterAuth } from "./cluster-auth.ts";
 import { CredentialLoader } from "./credentials.ts";
 import { describeTlsSettings, isTlsEnabled, readListenerTls } from "./listener-tls.ts";
@@ -77,7 +77,7 @@ export async function prepareHttpListener(
 ): Promise<ListenerSetup> {
   const { logger, meter, signal } = deps;
   const { clock } = runtime;
-  const read = (path: string) => readFile(path, "utf8");
+  const read = readTextFile;
   const reloadDeps: ReloadDeps = { clock, logger, meter, read };
   const reloaders: FileReloader[] = [];
   const authenticator = hasAuthentication(config)

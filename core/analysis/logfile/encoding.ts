@@ -1,127 +1,31 @@
-/**
- * Detects the encoding of a file from its first bytes. UTF-16 is converted to UTF-8 and a byte
- * order mark is removed. Other text is not transcoded, because legacy code pages cannot be told
- * apart.
- */
+/** Converts a log to UTF-8, from the encoding of its byte order mark or the one that the user named. */
+import { chooseEncoding, isUtf16 } from "../../lib/text/encoding.ts";
 import type { ByteStream } from "../../ports/log-file.ts";
-
-export type Encoding = "utf-8" | "utf-16le" | "utf-16be";
 
 export interface TextStream extends ByteStream {
   /** True if a UTF-16 file turned out to contain lines in a single-byte encoding as well. */
   readonly isMixed?: boolean;
 }
 
-/** The number of leading bytes in which zeros are counted to recognise UTF-16. */
-const HEAD_BYTES = 1024;
+const NEWLINE = 0x0a;
+const MAX_MARK_BYTES = 3;
+
 /**
- * The fraction of code units that must have a zero byte for text to count as UTF-16. Logs in any
- * language have at least this many ASCII digits, spaces and punctuation marks.
+ * Returns the stream as UTF-8 without a byte order mark. UTF-8 is passed on undecoded, so that
+ * invalid bytes are preserved.
  */
-const ZERO_SHARE = 0.2;
-
-/** In UTF-16, one byte of the code units is zero at least this many times as often as the other. */
-const MIN_ZERO_RATIO = 10;
-const MIN_DETECTION_BYTES = 4;
-
-/** Returns the encoding and the length of its byte order mark. */
-export function detectEncoding(head: Uint8Array): { encoding: Encoding; mark: number } {
-  const [first, second, third] = head;
-  if (first === 0xef && second === 0xbb && third === 0xbf) return { encoding: "utf-8", mark: 3 };
-  if (first === 0xff && second === 0xfe) return { encoding: "utf-16le", mark: 2 };
-  if (first === 0xfe && second === 0xff) return { encoding: "utf-16be", mark: 2 };
-  // ASCII in UTF-16 has its zero bytes at odd offsets if little-endian, and at even ones otherwise.
-  const units = Math.floor(Math.min(head.length, HEAD_BYTES) / 2);
-  let evenZeros = 0;
-  let oddZeros = 0;
-  for (let unit = 0; unit < units; unit++) {
-    if (head[2 * unit] === 0) evenZeros++;
-    if (head[2 * unit + 1] === 0) oddZeros++;
-  }
-  const dominates = (zeros: number, otherZeros: number) =>
-    head.length >= MIN_DETECTION_BYTES &&
-    zeros > ZERO_SHARE * units &&
-    zeros > MIN_ZERO_RATIO * otherZeros;
-  if (dominates(oddZeros, evenZeros)) return { encoding: "utf-16le", mark: 0 };
-  if (dominates(evenZeros, oddZeros)) return { encoding: "utf-16be", mark: 0 };
-  return { encoding: "utf-8", mark: 0 };
-}
-
-/** Returns the stream as UTF-8 without a byte order mark. */
-export async function asUtf8(stream: ByteStream): Promise<TextStream> {
+export async function asUtf8(stream: ByteStream, named?: string): Promise<TextStream> {
   const head = new Uint8Array(READ_BYTES);
   let size = 0;
-  let hasNewline = false;
-  // Read through the first newline, so that detection does not depend on read sizes. Do not wait
-  // for more, because a pipe may pause after its first line.
-  while (size < head.length) {
-    if (hasNewline && (size >= MIN_DETECTION_BYTES || isShortLine(head, size))) break;
+  // No mark contains a newline, and a pipe may pause after its first line.
+  while (size < MAX_MARK_BYTES && !head.subarray(0, size).includes(NEWLINE)) {
     const count = await stream.read(head.subarray(size));
     if (count === 0) break;
-    hasNewline ||= head.subarray(size, size + count).includes(NEWLINE);
     size += count;
   }
-  const { encoding, mark } = detectEncoding(head.subarray(0, size));
-  const whole = new PrefixedStream(head.subarray(mark, size), stream);
-  if (encoding !== "utf-8") return new Utf16Transcoder(whole, encoding);
-  return hasCrLineEndings(head.subarray(0, size)) ? new NewlineNormalizer(whole) : whole;
-}
-
-const NEWLINE = 0x0a;
-const RETURN = 0x0d;
-
-/**
- * Whether the bytes so far form a complete line without zero bytes, such as `x\n`, so that
- * detection need not wait for more.
- */
-function isShortLine(head: Uint8Array, size: number): boolean {
-  return size > 1 && head[size - 1] === NEWLINE && !head.subarray(0, size).includes(0);
-}
-
-/** Whether lines end in CR alone, as on classic Mac OS or in a redrawn progress bar. */
-function hasCrLineEndings(head: Uint8Array): boolean {
-  return head.includes(RETURN) && !head.includes(NEWLINE);
-}
-
-/**
- * Converts CR and CRLF to LF. Conversion stops at the first bare LF, which shows that the CRs came
- * from a progress bar and were not line endings.
- */
-class NewlineNormalizer implements ByteStream {
-  readonly #stream: ByteStream;
-  #isAfterReturn = false;
-  #hasSeenBareLf = false;
-
-  constructor(stream: ByteStream) {
-    this.#stream = stream;
-  }
-
-  get fault(): string | undefined {
-    return this.#stream.fault;
-  }
-
-  async read(into: Uint8Array): Promise<number> {
-    for (;;) {
-      const size = await this.#stream.read(into);
-      if (size === 0) return 0;
-      let kept = 0;
-      for (let offset = 0; offset < size; offset++) {
-        const byte = into[offset]!;
-        if (byte === NEWLINE && this.#isAfterReturn) {
-          this.#isAfterReturn = false;
-          continue;
-        }
-        this.#hasSeenBareLf ||= byte === NEWLINE;
-        this.#isAfterReturn = byte === RETURN && !this.#hasSeenBareLf;
-        into[kept++] = this.#isAfterReturn ? NEWLINE : byte;
-      }
-      if (kept > 0) return kept;
-    }
-  }
-
-  close(): void {
-    this.#stream.close();
-  }
+  const { encoding, markBytes } = chooseEncoding(head.subarray(0, size), named);
+  const whole = new PrefixedStream(head.subarray(markBytes, size), stream);
+  return encoding === "utf-8" ? whole : new Transcoder(whole, encoding);
 }
 
 /** Replays bytes that were already read from a stream, then continues with that stream. */
@@ -153,8 +57,7 @@ export class PrefixedStream implements ByteStream {
 
 const READ_BYTES = 1 << 16;
 
-/** Converts UTF-16 to UTF-8. */
-class Utf16Transcoder implements TextStream {
+class Transcoder implements TextStream {
   isMixed = false;
   readonly #stream: ByteStream;
   readonly #decoder: TextDecoder;
@@ -163,7 +66,7 @@ class Utf16Transcoder implements TextStream {
   #pendingOutput = new Uint8Array(0);
   #isEof = false;
 
-  constructor(stream: ByteStream, encoding: Encoding) {
+  constructor(stream: ByteStream, encoding: string) {
     this.#stream = stream;
     this.#decoder = new TextDecoder(encoding, { ignoreBOM: true });
   }
@@ -176,7 +79,8 @@ class Utf16Transcoder implements TextStream {
     while (this.#pendingOutput.length === 0 && !this.#isEof) {
       const size = await this.#stream.read(this.#input);
       this.#isEof = size === 0;
-      this.isMixed ||= hasAsciiLine(this.#input.subarray(0, size));
+      this.isMixed ||=
+        isUtf16(this.#decoder.encoding) && hasAsciiLine(this.#input.subarray(0, size));
       const text = this.#decoder.decode(this.#input.subarray(0, size), { stream: !this.#isEof });
       this.#pendingOutput = this.#encoder.encode(text);
     }
@@ -192,8 +96,8 @@ class Utf16Transcoder implements TextStream {
 }
 
 /**
- * Whether supposedly UTF-16 bytes contain a line of ASCII. The test looks for words, because the
- * bytes of Chinese text in UTF-16 can also be printable ASCII.
+ * Whether supposedly UTF-16 bytes contain a line of ASCII, as when cmd.exe appends to a log of
+ * PowerShell. The decoder accepts such bytes as Chinese text, in which a gate would find nothing.
  */
 function hasAsciiLine(bytes: Uint8Array): boolean {
   for (

@@ -1,6 +1,6 @@
 /**
  * Reads a log file in batches of whole lines. Opening it reads the first batch to detect the
- * encoding, the format of its records if it is an export, and the timestamp format.
+ * format of its records if it is an export, and the timestamp format.
  *
  * In multiline mode, the last event of a batch (a line and its
  * continuation lines) is held back for the next batch, so that stack traces stay together.
@@ -39,6 +39,7 @@ const SCAN_BYTES = 1 << 20;
 /** The assumed ratio for estimating the uncompressed size of a compressed file. */
 const COMPRESSION_RATIO = 10;
 const NEWLINE = 10;
+const RETURN = 13;
 const HASH = 0x23;
 
 export interface ReaderOptions extends Omit<TimestampOptions, "referenceSeconds">, SplitOptions {
@@ -62,6 +63,9 @@ export interface Replay {
   close(): void;
 }
 
+/** Thrown for a file with NUL bytes and no timestamps, such as an image or unmarked UTF-16. */
+export class BinaryFile extends BadRequest {}
+
 export class LogReader {
   readonly file: LogFile;
   /**
@@ -75,7 +79,7 @@ export class LogReader {
   unknownFormat: string | undefined;
   /** Whether the first bytes contain NUL. */
   isBinary = false;
-  /** Whether the first lines are neither UTF-8 nor UTF-16. */
+  /** Whether the first lines have bytes that are not UTF-8. */
   hasInvalidUtf8 = false;
   #firstBatch: Uint8Array | undefined;
   #batch: Uint8Array | undefined;
@@ -112,7 +116,7 @@ export class LogReader {
   static async open(file: LogFile, options: ReaderOptions): Promise<LogReader> {
     const opened = await file.open();
     try {
-      const text = await asUtf8(opened);
+      const text = await asUtf8(opened, file.encoding);
       const records = options.isPlain
         ? { lines: text }
         : await openRecords(text, file.name, options);
@@ -129,6 +133,10 @@ export class LogReader {
     const batch = await this.#splitter.next();
     this.#firstBatch = batch;
     if (batch === undefined) return;
+    if (!isPlain && !batch.includes(NEWLINE) && batch.subarray(0, -1).includes(RETURN))
+      throw new BadRequest(
+        "its lines end in CR alone; convert them with tr '\\r' '\\n', or read it as one line with --plain",
+      );
     if (!isPlain) this.#detectRecords(batch, records);
     if (!this.timestamper.hasFoundTimestamp) this.#detectFormat(batch, LEARN_LINES);
     if (!this.timestamper.hasFoundTimestamp) this.#detectFormat(batch, PREAMBLE_LINES);
@@ -143,7 +151,9 @@ export class LogReader {
     this.isBinary = batch.subarray(0, BINARY_CHECK_BYTES).includes(0);
     this.hasInvalidUtf8 = !this.isBinary && !isUtf8(batch);
     if (this.isBinary && !isPlain && !this.timestamper.hasFoundTimestamp)
-      this.unknownFormat = "binary data";
+      throw new BinaryFile(
+        "it is not UTF-8 text; name its encoding, as in --encoding utf-16le, or read its bytes with --plain",
+      );
   }
 
   #detectRecords(head: Uint8Array, known = this.records): void {
@@ -362,7 +372,7 @@ export class LogReader {
 export async function* readBatches(file: LogFile): AsyncGenerator<Uint8Array> {
   const stream = await file.open();
   try {
-    const splitter = new LineSplitter(await asUtf8(stream), SCAN_BYTES / 4);
+    const splitter = new LineSplitter(await asUtf8(stream, file.encoding), SCAN_BYTES / 4);
     for (let text = await splitter.next(); text !== undefined; text = await splitter.next())
       yield text;
   } finally {

@@ -1,10 +1,10 @@
 /**
- * Detects from a file's first bytes whether it is text, and in which encoding. A glob such as
- * `/var/log/*` also matches archives and binary files, which the log-shipping agent must skip.
+ * Checks from a file's first bytes that it is text. A glob such as `/var/log/*`
+ * also matches archives and binary files, which the log-shipping agent must skip.
  */
 import { detectContainerFormat } from "../../../adapters/disk/detect-format.ts";
 import type { TailedFile } from "../../../adapters/disk/tailed-file.ts";
-import { detectEncoding } from "../../../core/analysis/logfile/encoding.ts";
+import { chooseEncoding, isUtf16 } from "../../../core/lib/text/encoding.ts";
 
 /** The number of bytes inspected. */
 export const HEAD_BYTES = 1024;
@@ -27,24 +27,21 @@ export function isCompressedName(path: string): boolean {
   return COMPRESSED_NAME.test(path);
 }
 
-/**
- * Returns the name of the file's encoding, or "" for UTF-8. Detected UTF-16 overrides the
- * configured encoding. Throws NotTextError for a binary or compressed file.
- */
-export function detectTextEncoding(head: Uint8Array, configured: string): string {
+/** Returns the file's encoding. Throws NotTextError for a binary or compressed file. */
+export function checkTextFile(head: Uint8Array, configured: string): string {
   const compression = detectContainerFormat(head);
   if (compression !== undefined)
     throw new NotTextError(`it is compressed (${compression})`, { isCompressed: true });
-  const { encoding } = detectEncoding(head);
-  if (encoding !== "utf-8") return encoding;
-  if (configured !== "") return /^utf-?8$/i.test(configured) ? "" : configured.toLowerCase();
+  const { encoding } = chooseEncoding(head, configured);
+  if (isUtf16(encoding)) return encoding;
   // A writer that keeps its old offset after a truncation leaves leading zeros.
-  const firstNonZero = head.findIndex((byte) => byte !== 0);
-  if (firstNonZero < 0 || !head.subarray(firstNonZero).includes(0)) return "";
-  // A crash can also leave zeros between lines.
-  const hasControlBytes = head.some(isBinaryByte);
-  if (hasControlBytes || !head.includes(NEWLINE)) throw new NotTextError("it is not a text file");
-  return "";
+  const text = Buffer.from(head).toString("latin1").replace(/^\0+/, "");
+  // A crash can also leave a run of zeros between lines, but none between single characters.
+  if (/(?:[ -~]\0){4}/.test(text))
+    throw new NotTextError("it is not a text file, or needs a setting such as encoding: utf-16le");
+  if (text.includes("\0") && (head.some(isBinaryByte) || !head.includes(NEWLINE)))
+    throw new NotTextError("it is not a text file");
+  return encoding;
 }
 
 /**
