@@ -5,6 +5,8 @@
  */
 import { closeSync, fstatSync, openSync, readSync, type Stats } from "node:fs";
 import { crc32c } from "../../core/lib/bytes/crc32c.ts";
+import { utf8 } from "../../core/lib/bytes/text.ts";
+import { chooseEncoding, findLastLineEnd, isUtf16 } from "../../core/lib/text/encoding.ts";
 import { type FileFingerprint, formatFileId, tryStat } from "./file-identity.ts";
 
 /**
@@ -27,8 +29,6 @@ const LONG_LINE_PART_BYTES = 250_000;
  */
 const MAX_PADDING_BYTES = 1 << 30;
 
-const NEWLINE = 10;
-
 /** The read buffer, which all tailed files share. */
 const BUFFER = new Uint8Array(1 << 18);
 
@@ -41,8 +41,11 @@ export interface FileBlock {
   readonly hasMore: boolean;
 }
 
-/** Returns the byte length of the complete lines at the start of `text`, or 0 if there are none. */
-export type LineEndFinder = (text: Uint8Array) => number;
+/** Returns a block's text as UTF-8 without a byte order mark. UTF-8 is not copied. */
+export function toUtf8({ text, start }: FileBlock, encoding: string): Uint8Array {
+  if (encoding !== "utf-8") return utf8(new TextDecoder(encoding).decode(text));
+  return start === 0 ? text.subarray(chooseEncoding(text).markBytes) : text;
+}
 
 /** Thrown when the path no longer refers to the file that is being tailed. */
 export class FileMoved extends Error {}
@@ -63,8 +66,8 @@ export class TailedFile implements FileFingerprint {
    * another file is at the path, and "gone" that none is.
    */
   status: "same" | "truncated" | "replaced" | "gone" = "same";
-  /** Where lines end, for encodings in which a newline is not one byte. */
-  findLineEnd: LineEndFinder | undefined;
+  /** The standard name of the encoding, which decides where lines end. */
+  encoding = "utf-8";
   /** The file descriptor, or undefined while the file is closed. */
   #descriptor: number | undefined;
   #mtimeMs = 0;
@@ -143,8 +146,8 @@ export class TailedFile implements FileFingerprint {
       }
       let text = buffer.subarray(overlapBytes, bytesRead);
       let dataLength = lengthWithoutZeros(text);
-      // `findLineEnd` is set for UTF-16, where the second byte of the last character may be zero.
-      if (this.findLineEnd !== undefined) dataLength += dataLength % 2;
+      // In UTF-16, the second byte of the last character may be zero.
+      if (isUtf16(this.encoding)) dataLength += dataLength % 2;
       if (dataLength < text.length && this.#lastPaddingScan.size !== this.size) {
         // The text ends in zeros, which may be preallocated space. Find the end of the data and
         // then read again. In that order, any zeros before the end are a permanent hole, not space
@@ -156,14 +159,15 @@ export class TailedFile implements FileFingerprint {
         dataLength < text.length && this.#lastPaddingScan.dataEnd <= start + dataLength;
       if (isPadded) text = text.subarray(0, dataLength);
       const hasMore = bytesRead === buffer.length && !isPadded;
-      let end = includesPartialLine && !hasMore ? text.length : this.#measureCompleteLines(text);
+      let end =
+        includesPartialLine && !hasMore ? text.length : findLastLineEnd(text, this.encoding);
       const isLongLine = end === 0 && hasMore;
       if (isLongLine) {
         const canGrowBuffer = !this.#isInLongLine && buffer.length < MAX_LINE_BYTES;
         if (canGrowBuffer) continue;
         end = LONG_LINE_PART_BYTES;
         // In UTF-8 text, avoid splitting a character between two parts.
-        if (this.findLineEnd === undefined) end = findCharacterStart(text, end);
+        if (this.encoding === "utf-8") end = findCharacterStart(text, end);
       }
       // Keep reading a preallocated file on every poll, because writes through mmap may change
       // neither its size nor its mtime.
@@ -176,10 +180,6 @@ export class TailedFile implements FileFingerprint {
         this.headChecksum = crc32c(buffer, 0, Math.min(HEAD_BYTES, this.offset));
       return { text: text.subarray(0, end), start, hasMore };
     }
-  }
-
-  #measureCompleteLines(text: Uint8Array): number {
-    return this.findLineEnd?.(text) ?? text.lastIndexOf(NEWLINE) + 1;
   }
 
   /**

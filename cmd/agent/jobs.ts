@@ -15,7 +15,6 @@ import { sprigFunctions } from "../../core/lib/template/sprig/sprig.ts";
 import { type Logger, NOOP_LOGGER } from "../../core/ports/logger.ts";
 import { type Meter, NOOP_METER } from "../../core/ports/meter.ts";
 import { runtime } from "../platform/runtime.ts";
-import { LineSplitter } from "./files/line-splitter.ts";
 import { errorMessage } from "./sources/source.ts";
 
 export interface JobDeps {
@@ -38,7 +37,7 @@ export function createJobs(
   return scrapes.map((scrape, index) => {
     try {
       // This call only checks that the encoding is known.
-      LineSplitter.forEncoding(scrape.encoding);
+      new TextDecoder(scrape.encoding || "utf-8");
       return { job: createJob(scrape, deps, deps.collector?.hooks[index]), scrape };
     } catch (error) {
       throw new Error(

@@ -11,9 +11,10 @@ import { HEAD_BYTES, TAIL_BYTES } from "../../../adapters/disk/tailed-file.ts";
 import { FINISHED, formatRotatedSource } from "../../../core/agent/positions.ts";
 import { READ_BLOCK_BYTES } from "../../../core/agent/processor.ts";
 import { crc32c } from "../../../core/lib/bytes/crc32c.ts";
+import { findLastLineEnd } from "../../../core/lib/text/encoding.ts";
 import type { ByteStream } from "../../../core/ports/log-file.ts";
 import { errorMessage, type SourceDeps } from "../sources/source.ts";
-import { LineSplitter } from "./line-splitter.ts";
+import { splitBlock } from "./block-lines.ts";
 import type { CompressedFile } from "./rotated-files.ts";
 import { type FilePosition, toPosition } from "./saved-offsets.ts";
 import { buildDestinations, type FileTarget } from "./tailer.ts";
@@ -36,7 +37,6 @@ export interface Recovery {
 /** Compressors may keep modification times only to the second. */
 const MTIME_SLACK_MS = 1000;
 const MAX_LINE_BYTES = 4 << 20;
-const NEWLINE = 10;
 
 /** How long after a rotation a program may still write to the previous file. */
 const REOPEN_MS = 60_000;
@@ -121,12 +121,11 @@ export class CompressedRotations {
     const text = await DecompressedWindow.open(path);
     try {
       await text.seek(position.offset, signal);
-      const splitter = LineSplitter.forEncoding(checkTextFile(text.head, targets[0]!.encoding));
+      const encoding = checkTextFile(text.head, targets[0]!.encoding);
       for (let readSize = READ_BLOCK_BYTES; !signal.aborted; ) {
         const upcomingBytes = await text.peek(readSize);
         const isLast = upcomingBytes.length < readSize;
-        const completeBytes =
-          splitter.findLineEnd?.(upcomingBytes) ?? upcomingBytes.lastIndexOf(NEWLINE) + 1;
+        const completeBytes = findLastLineEnd(upcomingBytes, encoding);
         if (completeBytes === 0 && isLast && text.fault !== undefined) throw new Error(text.fault);
         if (upcomingBytes.length === 0) return;
         if (completeBytes === 0 && !isLast && readSize < MAX_LINE_BYTES) {
@@ -143,7 +142,7 @@ export class CompressedRotations {
           positionAt: (offset: number) =>
             toPosition({ ...position, ...checksumsAt(offset), offset }),
         };
-        const lines = splitter.split({ text: block, start, hasMore: !isLast });
+        const lines = splitBlock({ text: block, start, hasMore: !isLast }, encoding);
         const consumed = processor.processLines(destinations, lines, (row) => ({
           reader,
           start: start + lines.offsets[row]!,

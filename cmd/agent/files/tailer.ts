@@ -11,7 +11,8 @@ import type { Reader } from "../../../core/agent/entry.ts";
 import { LabelSet } from "../../../core/agent/label-set.ts";
 import { formatRotatedSource, type Position } from "../../../core/agent/positions.ts";
 import type { Destination, EntryProcessor } from "../../../core/agent/processor.ts";
-import { LineSplitter } from "./line-splitter.ts";
+import { isUtf16 } from "../../../core/lib/text/encoding.ts";
+import { splitBlock } from "./block-lines.ts";
 import { IMPORT_SUFFIX } from "./saved-offsets.ts";
 import { checkSparseFile, checkTextFile, HEAD_BYTES } from "./text-check.ts";
 
@@ -52,8 +53,8 @@ export class FileTailer implements Reader {
   readonly file: TailedFile;
   targets: readonly FileTarget[];
   readonly #processor: EntryProcessor;
-  /** Undefined until the file has content from which to detect its encoding. */
-  #splitter: LineSplitter | undefined;
+  /** False until the file has content that shows it to be text. */
+  #isText = false;
   #destinations: readonly Destination[] | undefined;
   /** Set until the lines that the file already had are read. */
   #timeBacklog: TimeLines | undefined;
@@ -153,7 +154,7 @@ export class FileTailer implements Reader {
   read(includePartialLine = false): FileBlock | undefined {
     const { file } = this;
     const hasNewData = file.poll() || (includePartialLine && file.size > file.offset);
-    let block = hasNewData && this.#detectEncoding() ? file.read(includePartialLine) : undefined;
+    let block = hasNewData && this.#checkText() ? file.read(includePartialLine) : undefined;
     if (block !== undefined) block = this.#processBlock(block);
     const endsImport = this.#importEnd === Infinity && !block?.hasMore;
     if (endsImport) this.#importEnd = file.offset;
@@ -172,14 +173,13 @@ export class FileTailer implements Reader {
   }
 
   /** Returns false while the file is empty and nothing has been read from it. */
-  #detectEncoding(): boolean {
-    if (this.#splitter !== undefined) return true;
+  #checkText(): boolean {
+    if (this.#isText) return true;
     const head = this.file.readBytesAt(0, Math.min(this.file.size, HEAD_BYTES));
     if (head.length === 0 && this.file.offset === 0) return false;
-    const splitter = LineSplitter.forEncoding(checkTextFile(head, this.targets[0]!.encoding));
-    // Zeros are normal in UTF-16, for which `findLineEnd` is set. Otherwise they suggest a sparse
-    // file.
-    if (this.file.offset === 0 && splitter.findLineEnd === undefined && head.includes(0)) {
+    this.file.encoding = checkTextFile(head, this.targets[0]!.encoding);
+    // Zeros are normal in UTF-16. Otherwise they suggest a sparse file.
+    if (this.file.offset === 0 && !isUtf16(this.file.encoding) && head.includes(0)) {
       if (head[0] === 0 && this.file.findDataEnd() === 0) {
         // The file is preallocated and still empty. The seek makes the next poll read it again.
         this.file.seek(0);
@@ -187,13 +187,12 @@ export class FileTailer implements Reader {
       }
       checkSparseFile(this.file);
     }
-    this.#splitter = splitter;
-    this.file.findLineEnd = this.#splitter.findLineEnd;
+    this.#isText = true;
     return true;
   }
 
   #processBlock(block: FileBlock): FileBlock {
-    const lines = this.#splitter!.split(block);
+    const lines = splitBlock(block, this.file.encoding);
     const getOrigin = (row: number) => ({ reader: this, start: block.start + lines.offsets[row]! });
     this.#destinations ??= buildDestinations(this.name, this.targets);
     const times = this.#timeBacklog?.(lines, block.start);
