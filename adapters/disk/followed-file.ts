@@ -1,10 +1,13 @@
 /**
- * Follows a file like `tail -F`. A rotated file is read to its end before the new one; a truncated
- * file is read from its start. The agent, which must resume after a restart, uses tailed-file.ts
- * instead.
+ * Follows a file like `tail -F`, as a stream of UTF-8. A rotated file is read to its end before the
+ * new one; a truncated file is read from its start.
  */
-import { closeSync, fstatSync, openSync, readSync, type Stats, statSync } from "node:fs";
+import { readSync, statSync } from "node:fs";
+import { setTimeout } from "node:timers/promises";
+import { chooseEncoding, findLastLineEnd } from "../../core/lib/text/encoding.ts";
 import type { ByteStream, LogFile } from "../../core/ports/log-file.ts";
+import { tryStat } from "./file-identity.ts";
+import { FileMoved, HEAD_BYTES, TailedFile, toUtf8 } from "./tailed-file.ts";
 
 /** The file is polled because OS notifications miss network disks and container volumes. */
 const POLL_MS = 200;
@@ -12,7 +15,7 @@ const NEWLINE = 10;
 const PIECE_BYTES = 1 << 16;
 
 export interface FollowedFile {
-  /** The complete lines written so far. */
+  /** The complete lines written so far, in the file's own encoding. */
   readonly existingLines: LogFile;
   /** Lines appended later, until the signal aborts. */
   readonly futureLines: LogFile;
@@ -22,98 +25,100 @@ export interface FollowedFile {
  * Opens a file for following, split into its existing and future lines. Throws if the file does not
  * exist.
  */
-export function openFollowedFile(path: string, signal: AbortSignal): FollowedFile {
-  const { mtimeMs: modifiedMs } = statSync(path);
-  const file = openSync(path, "r");
-  const end = findLastLineEnd(file);
+export function openFollowedFile(
+  path: string,
+  signal: AbortSignal,
+  encoding?: string,
+): FollowedFile {
+  const stat = statSync(path);
+  const file = new TailedFile(path, stat);
+  setEncoding(file, encoding);
+  const end = findEndOfLines(file);
+  file.seek(end);
   const openExisting = async (): Promise<ByteStream> => {
     let offset = 0;
     const read = (into: Uint8Array) => {
       const size = Math.min(into.length, end - offset);
-      const bytesRead = size <= 0 ? 0 : readSync(file, into, 0, size, offset);
+      const bytesRead = size <= 0 ? 0 : readSync(file.open(), into, 0, size, offset);
       offset += bytesRead;
       return bytesRead;
     };
     return { read, close: () => {} };
   };
-  const openFuture = async () => new FollowStream(path, { file, offset: end, signal });
+  const openFuture = async () => new FollowStream(file, signal, encoding);
   return {
-    existingLines: { name: path, modifiedMs, size: end, open: openExisting },
+    existingLines: { name: path, modifiedMs: stat.mtimeMs, size: end, open: openExisting },
     futureLines: { name: path, modifiedMs: Date.now(), size: undefined, open: openFuture },
   };
 }
 
-/** Returns the offset after the last newline. */
-function findLastLineEnd(file: number): number {
-  const piece = new Uint8Array(PIECE_BYTES);
-  for (let end = fstatSync(file).size; end > 0; end -= PIECE_BYTES) {
-    const from = Math.max(0, end - PIECE_BYTES);
-    const size = readSync(file, piece, 0, end - from, from);
-    const last = piece.subarray(0, size).lastIndexOf(NEWLINE);
-    if (last >= 0) return from + last + 1;
+function setEncoding(file: TailedFile, named: string | undefined): void {
+  file.encoding = chooseEncoding(file.readBytesAt(0, HEAD_BYTES), named).encoding;
+}
+
+function findEndOfLines(file: TailedFile): number {
+  for (let start = file.size - (file.size % PIECE_BYTES); start >= 0; start -= PIECE_BYTES) {
+    const end = findLastLineEnd(file.readBytesAt(start, PIECE_BYTES), file.encoding);
+    if (end > 0) return start + end;
   }
   return 0;
 }
 
 class FollowStream implements ByteStream {
-  readonly #path: string;
   readonly #signal: AbortSignal;
-  #file: number;
-  #offset: number;
+  readonly #encoding: string | undefined;
+  #file: TailedFile;
+  #pending: Uint8Array = new Uint8Array(0);
 
-  constructor(
-    path: string,
-    { file, offset, signal }: { file: number; offset: number; signal: AbortSignal },
-  ) {
-    this.#path = path;
-    this.#signal = signal;
+  constructor(file: TailedFile, signal: AbortSignal, encoding: string | undefined) {
     this.#file = file;
-    this.#offset = offset;
+    this.#signal = signal;
+    this.#encoding = encoding;
   }
 
   async read(into: Uint8Array): Promise<number> {
-    while (!this.#signal.aborted) {
-      const size = readSync(this.#file, into, 0, into.length, this.#offset);
-      this.#offset += size;
-      if (size > 0) return size;
-      if (!this.#handleRotation()) await this.#wait();
-    }
-    return 0;
+    const signal = this.#signal;
+    while (this.#pending.length === 0 && !signal.aborted)
+      if (!this.#readBlock() && !this.#reopen())
+        await setTimeout(POLL_MS, undefined, { signal }).catch(() => {});
+    const size = Math.min(into.length, this.#pending.length);
+    into.set(this.#pending.subarray(0, size));
+    this.#pending = this.#pending.subarray(size);
+    return size;
   }
 
   close(): void {
-    closeSync(this.#file);
+    this.#file.close();
   }
 
-  /** Returns true if the file was replaced or truncated. */
-  #handleRotation(): boolean {
-    const opened = fstatSync(this.#file);
-    if (opened.size < this.#offset) {
-      this.#offset = 0;
-      return true;
-    }
-    const atPath = statSync(this.#path, { throwIfNoEntry: false });
-    if (atPath === undefined || isSameFile(atPath, opened)) return false;
-    const next = openSync(this.#path, "r");
-    closeSync(this.#file);
-    this.#file = next;
-    this.#offset = 0;
+  #readBlock(): boolean {
+    const file = this.#file;
+    file.poll();
+    if (file.offset === 0) setEncoding(file, this.#encoding);
+    const isReplaced = file.status === "replaced";
+    const block = file.read(isReplaced);
+    if (block === undefined) return false;
+    const text = toUtf8(block, file.encoding);
+    // An unfinished last line must not be joined to the first line of the next file.
+    const ending = isReplaced && !block.hasMore && text.at(-1) !== NEWLINE ? [NEWLINE] : [];
+    this.#pending = Buffer.concat([text, Uint8Array.from(ending)]);
     return true;
   }
 
-  #wait(): Promise<void> {
-    return new Promise((resolve) => {
-      const done = () => {
-        clearTimeout(timer);
-        this.#signal.removeEventListener("abort", done);
-        resolve();
-      };
-      const timer = setTimeout(done, POLL_MS);
-      this.#signal.addEventListener("abort", done, { once: true });
-    });
+  /** Starts again if the file was replaced or truncated, and returns whether it did. */
+  #reopen(): boolean {
+    const { path, status } = this.#file;
+    const stat = status === "replaced" || status === "truncated" ? tryStat(path) : undefined;
+    if (stat === undefined) return false;
+    const next = new TailedFile(path, stat);
+    try {
+      next.open();
+    } catch (error) {
+      if (error instanceof FileMoved) return false;
+      throw error;
+    }
+    this.#file.close();
+    this.#file = next;
+    return true;
   }
-}
-
-function isSameFile(a: Stats, b: Stats): boolean {
-  return a.ino === b.ino && a.dev === b.dev;
 }

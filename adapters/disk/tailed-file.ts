@@ -1,5 +1,5 @@
 /**
- * Tails a log file for the agent, from a saved offset. A changed inode shows that the file was
+ * Tails a log file from an offset, for the agent and `query -f`. A changed inode shows that the file was
  * replaced. A changed checksum of the bytes just before the offset shows that it was
  * truncated, even if it has grown again since.
  */

@@ -49,7 +49,7 @@ export async function followFiles(
     // or several members.
     if (file?.openAt === undefined || others.length > 0)
       throw new UsageError(`${path} cannot be followed: it is compressed`);
-    const follower = openFollowedFile(path, options.signal);
+    const follower = openFollowedFile(path, options.signal, options.encoding);
     followed.set(path, follower);
     logs.push({ file: follower.existingLines, path });
   }
