@@ -42,7 +42,7 @@ export const COMMANDS: Record<string, (args?: readonly string[]) => Promise<Comm
  * The subcommands of each command that has any, such as `verify` in `compact verify`.
  */
 export const SUBCOMMAND_NAMES: Readonly<Record<string, readonly string[]>> = {
-  compact: ["verify", "rebuild", "backup", "inspect", "migrate", "stats", "index", "skip-files"],
+  compact: ["verify", "rebuild", "backup", "inspect", "migrate", "stats", "index"],
   rules: ["check", "lint", "test", "diff", "sync", "backfill"],
   delete: ["create", "list", "cancel"],
   completion: ["bash", "zsh", "fish"],

@@ -95,7 +95,7 @@ before(async () => {
   const writer = await start("all");
   // Stopping the writer flushes its lines, so the queries below must read them from the bucket.
   await push(writer).finally(() => writer.stop());
-  const indexed = await lokits(["compact", "skip-files", "--store", join(folder, "chunks")]);
+  const indexed = await lokits(["compact", "index", "--store", join(folder, "chunks")]);
   assert.equal(indexed.code, 0, indexed.stderr);
   server = await start("all");
   frontend = await start("query-frontend", { frontend: { downstream_url: server.url } });

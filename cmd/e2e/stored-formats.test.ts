@@ -31,6 +31,9 @@ for (const format of FORMATS) {
         if (name.includes("%3A"))
           await rename(join(folder, name), join(folder, name.replaceAll("%3A", ":")));
       await assertCompatible({ folder }, await readExpected(`${format}/folder.json`));
+      // Format 3 has words of the deleted lines there.
+      const files = await readdir(folder, { recursive: true, withFileTypes: true });
+      assert.ok(!files.some((file) => file.isFile() && file.parentPath.includes("lokits/skip")));
     });
   });
 

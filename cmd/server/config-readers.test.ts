@@ -292,7 +292,6 @@ const KEYS_READ_BY_FILE: Readonly<Record<string, Readonly<Record<string, string>
     storage_config: "index_cache_validity",
   },
   "core/config/legacy-aliases.ts": {
-    storage_config: "skip_files skip_cache_bytes",
     chunk_store_config: "max_look_back_period",
     "querier.engine": "timeout",
   },

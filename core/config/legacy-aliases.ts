@@ -1,40 +1,16 @@
 /**
- * Keeps older configuration files working, by mapping legacy keys to their replacements. Values are
+ * Maps the alternative keys that Loki accepts to those that lokits reads. Values are
  * passed as layers: maps from key paths to the values of one source, such as the file.
  */
 import { printGoDuration } from "../lib/go/duration.ts";
 import { readCompatibilityRelease } from "./compatibility.ts";
 import type { Config } from "./config.ts";
-import { KEYS } from "./keys.ts";
 import { translateThanosSettings } from "./thanos-objstore.ts";
 import type { Layer, Value } from "./value.ts";
 
 const TIMEOUT_KEY = "limits_config.query_timeout";
 const ENGINE_TIMEOUT_KEY = "querier.engine.timeout";
 const LOOK_BACK_KEY = "chunk_store_config.max_look_back_period";
-
-const RENAMED_KEYS = [
-  { current: "storage_config.index_segments", former: "storage_config.skip_files" },
-  {
-    current: "storage_config.index_segment_cache_bytes",
-    former: "storage_config.skip_cache_bytes",
-  },
-];
-
-/**
- * Gives the old and new name of a renamed key the same value within one layer, so that a flag
- * overrides the file under either name. If both are set, as in a printed configuration, a
- * non-default value wins.
- */
-export function unifyRenamedKeys(layer: Layer): Layer {
-  const unified = new Map(layer);
-  for (const { current, former } of RENAMED_KEYS) {
-    const values = [layer.get(current), layer.get(former)].filter((value) => value !== undefined);
-    const chosen = values.find((value) => value !== KEYS.get(current)?.defaultValue) ?? values[0];
-    if (chosen !== undefined) unified.set(current, chosen).set(former, chosen);
-  }
-  return unified;
-}
 
 /**
  * Translates alternative settings to the ones that lokits reads:

@@ -24,7 +24,7 @@ import { type Environment, EXPAND_HINT, expandEnvironment, unexpandedWarnings } 
 import type { FileLayer } from "./file.ts";
 import { isOn, readFlags } from "./flags.ts";
 import { ignoredAndDeprecatedWarnings } from "./ignored.ts";
-import { resolveLegacyAliases, unifyRenamedKeys } from "./legacy-aliases.ts";
+import { resolveLegacyAliases } from "./legacy-aliases.ts";
 import { createMachineLayer } from "./machine-limits.ts";
 import { type PrintMode, printConfig } from "./print.ts";
 import { makeReadOnly, READ_ONLY_FOLDER } from "./read-only.ts";
@@ -159,7 +159,7 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
     ? `${dataDir || DEFAULT_DATA_DIR}/${READ_ONLY_FOLDER}`
     : undefined;
   const resolveWithFile = (layer: Layer) => {
-    const given = [...overrideLayers, layer, defaults.layer].map(unifyRenamedKeys);
+    const given = [...overrideLayers, layer, defaults.layer];
     return resolveLayers(
       readOnlyFolder ? makeReadOnly(given, readOnlyFolder) : given,
       inferred.layer,

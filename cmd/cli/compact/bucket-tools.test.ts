@@ -218,19 +218,14 @@ test("a bucket written by Loki keeps its lines after indexing and packing", asyn
       assert.deepEqual([stderr, code], ["", 0], args.join(" "));
       return stdout;
     };
-    for (const flag of ["--no-index-segments", "--no-skip-files"])
-      assert.doesNotMatch(await compact(flag, "--dry-run", "-q"), /index segments/);
+    assert.doesNotMatch(await compact("--no-index-segments", "--dry-run", "-q"), /index segments/);
     assert.match(
       await compact("index", "--dry-run"),
       /^(\d+) of \1 chunks have no index segment: /,
     );
     assert.match(
-      await compact("skip-files", "--dry-run"),
-      /^(\d+) of \1 chunks have no skip file: /,
-    );
-    assert.match(
-      await compact("skip-files"),
-      /^(\d+) of \1 chunks had no skip file, [^:]+: \1 made\n$/,
+      await compact("index"),
+      /^(\d+) of \1 chunks had no index segment, [^:]+: \1 made\n$/,
     );
     assert.match(
       await compact("--pack-after", "48h", "--quiet"),
@@ -272,16 +267,7 @@ test("compact subcommands reject invalid arguments with exit code 2, and each ha
     assert.equal(code, 2, args.join(" "));
     assert.match(stderr, message);
   }
-  for (const tool of [
-    "inspect",
-    "verify",
-    "rebuild",
-    "backup",
-    "migrate",
-    "stats",
-    "index",
-    "skip-files",
-  ]) {
+  for (const tool of ["inspect", "verify", "rebuild", "backup", "migrate", "stats", "index"]) {
     const { stdout, code } = await lokits(["compact", tool, "--help"]);
     assert.equal(code, 0);
     assert.match(stdout, new RegExp(`lokits compact ${tool} `));

@@ -47,9 +47,7 @@ async function runCheckedPass(context: CommandContext): Promise<unknown> {
 
 /** Selects the command from the arguments after `compact`. */
 export async function resolveCompactCommand(args: readonly string[]): Promise<CommandDef> {
-  const [subcommand = ""] = args;
-  // `skip-files` is the former name of `index`.
-  const name = subcommand === "skip-files" ? "index" : subcommand;
+  const [name = ""] = args;
   return Object.hasOwn(SUBCOMMANDS, name) ? await SUBCOMMANDS[name]!() : command;
 }
 

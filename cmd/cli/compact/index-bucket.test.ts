@@ -4,7 +4,6 @@ import { test } from "node:test";
 import type { Finding } from "../../../core/storage/repair/finding.ts";
 import { verifyBucket } from "../../../core/storage/repair/verify.ts";
 import { SEGMENTS_PREFIX } from "../../../core/storage/store/segments/keys.ts";
-import { LEGACY_SKIP_PREFIX } from "../../../core/storage/store/segments/legacy-skip-files.ts";
 import { openTestBucket, smallBucket } from "../../../fixtures/repair/small-bucket.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { createCliSegmentSettings } from "../../stores/segment-settings.ts";
@@ -31,7 +30,7 @@ async function setUp() {
       graceMs: 0,
       onFinding,
     };
-    return (await verifyBucket({ ...runtime, ...options })).skipFiles;
+    return (await verifyBucket({ ...runtime, ...options })).indexSegments;
   };
   const listKeys = (prefix = SEGMENTS_PREFIX) =>
     Array.fromAsync(objects.list(prefix), ({ key }) => key);
@@ -48,7 +47,6 @@ test("a dry run only counts the unindexed chunks, a real run indexes them, and a
     missing: 5,
     missingBytes: bytes,
     strays: 0,
-    outdated: 0,
   };
   assert.deepEqual(await runIndexing({ dryRun: true }), { ...expectedReport, made: 0 });
   assert.deepEqual(await listKeys(), []);
@@ -61,20 +59,6 @@ test("a dry run only counts the unindexed chunks, a real run indexes them, and a
     made: 0,
   });
   assert.deepEqual(await listKeys(), segments);
-});
-
-test("legacy per-chunk skip files are reported by verify and removed by indexing", async () => {
-  const { objects, chunks, runIndexing, verify, listKeys } = await setUp();
-  const deletedChunk = "gone/1/1:2:3";
-  for (const key of [chunks[0], deletedChunk])
-    await objects.put(LEGACY_SKIP_PREFIX + key, new Uint8Array(4));
-  await runIndexing({ dryRun: true });
-  assert.deepEqual(await verify(), { files: 2, bytes: 8, outdated: 1, strays: 1 });
-  const { outdated: ofExistingChunks, strays: ofDeletedChunks } = await runIndexing();
-  assert.deepEqual(
-    [ofExistingChunks, ofDeletedChunks, await listKeys(LEGACY_SKIP_PREFIX)],
-    [1, 1, []],
-  );
 });
 
 test("an interrupted run resumes", async () => {

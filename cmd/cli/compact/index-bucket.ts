@@ -2,12 +2,9 @@
  * The work behind `lokits compact index`. An index segment is lokits' full-text index over a group
  * of chunks, which lets a query skip those that cannot match. Chunks written by Loki have none.
  *
- * This file builds the missing segments, and deletes the per-chunk "skip files" that earlier
- * releases used instead. An interrupted run can simply be repeated, because chunks that are already
- * indexed are not read again.
+ * An interrupted run can simply be repeated, because indexed chunks are not read again.
  */
 
-import { forEachConcurrent } from "../../../core/lib/concurrency/for-each-concurrent.ts";
 import { Corrupt } from "../../../core/model/errors.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { NOOP_METER } from "../../../core/ports/meter.ts";
@@ -18,14 +15,8 @@ import type { Finding } from "../../../core/storage/repair/finding.ts";
 import { ChunkRefTable } from "../../../core/storage/repair/ref-table.ts";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { Buckets } from "../../../core/storage/store/objects/buckets.ts";
-import {
-  LEGACY_SKIP_PREFIX,
-  parseLegacySkipKey,
-} from "../../../core/storage/store/segments/legacy-skip-files.ts";
 import type { ChunkLocation } from "../../../core/storage/store/sink.ts";
 import { runtime } from "../../platform/runtime.ts";
-
-const CONCURRENT_DELETES = 32;
 
 export interface IndexBucketOptions {
   readonly dryRun: boolean;
@@ -45,21 +36,17 @@ export interface IndexBucketReport {
   missingBytes: number;
   /** How many of those chunks this run indexed. */
   made: number;
-  /** The number of deleted chunks that a segment or skip file still referred to. */
+  /** The number of deleted chunks that a segment still referred to. */
   strays: number;
-  /**
-   * The number of legacy skip files of existing chunks. They are deleted unless this is a dry run.
-   */
-  outdated: number;
 }
 
-/** Lists the bucket's chunks, builds the missing segments, then deletes the legacy skip files. */
+/** Lists the bucket's chunks and builds the missing segments. */
 export async function indexBucket(
   bucket: Bucket,
   options: IndexBucketOptions,
 ): Promise<IndexBucketReport> {
   const { objects, indexPrefix } = bucket;
-  const { signal, dryRun } = options;
+  const { signal } = options;
   const report = {
     complete: false,
     chunks: 0,
@@ -67,32 +54,18 @@ export async function indexBucket(
     missingBytes: 0,
     made: 0,
     strays: 0,
-    outdated: 0,
   };
   /**
    * All chunks in the bucket. The table's `kb` column is reused here to hold the object size in
    * bytes.
    */
   const storedChunks = new ChunkRefTable();
-  const removeSkipFile = async ({ key }: { readonly key: string }) => {
-    const chunk = parseLegacySkipKey(key);
-    if (chunk === undefined) return;
-    if (!dryRun) await objects.delete(key, { signal });
-    if (storedChunks.find(chunk) === undefined) report.strays++;
-    else report.outdated++;
-  };
   try {
     for await (const { name, size } of listChunks(objects, { indexPrefix, signal }))
       storedChunks.add(name, { kb: size, entries: 0 });
     report.chunks = storedChunks.count;
     await buildSegments(bucket, { storedChunks, report }, options);
-    // Every item has size 0, so only the concurrency limit applies.
-    const limits = { concurrency: CONCURRENT_DELETES, maxBytes: 1, sizeOf: () => 0, signal };
-    report.complete = await forEachConcurrent(
-      objects.list(LEGACY_SKIP_PREFIX, { signal }),
-      removeSkipFile,
-      limits,
-    );
+    report.complete = !signal.aborted;
   } catch (error) {
     if (!signal.aborted) throw error;
   }

@@ -34,9 +34,8 @@ export const command = defineCommand({
     name: "compact index",
     description: `Build index segments, which let queries skip text, for chunks that have none, such as Loki's
 
-Each of these chunks is read once. Damaged segments are rebuilt, and the per-chunk skip files of earlier
-releases are deleted. An interrupted run resumes when it is started again; servers may be running meanwhile.
-The former name lokits compact skip-files still works.
+Each of these chunks is read once. Damaged segments are rebuilt.
+An interrupted run resumes when it is started again; servers may be running meanwhile.
 
 Examples:
   lokits compact index --store s3://logs --dry-run
@@ -48,18 +47,11 @@ Examples:
 
 async function run(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
   const flags = parseSubcommandFlags(dropSubcommandName(rawArgs), { args });
-  // Scripts that use the former name of the command get its former output.
-  const segmentNoun = rawArgs[0] === "skip-files" ? "skip file" : "index segment";
-  return await forEachBucket(flags, (bucket) => indexAndReport(bucket, flags, segmentNoun, signal));
+  return await forEachBucket(flags, (bucket) => indexAndReport(bucket, flags, signal));
 }
 
-async function indexAndReport(
-  bucket: Bucket,
-  flags: Flags,
-  segmentNoun: string,
-  signal: AbortSignal,
-): Promise<number> {
-  const progress = new Progress(`${segmentNoun}s`, {
+async function indexAndReport(bucket: Bucket, flags: Flags, signal: AbortSignal): Promise<number> {
+  const progress = new Progress("index segments", {
     quiet: flags.isEnabled("quiet"),
     unit: "chunks",
   });
@@ -75,26 +67,22 @@ async function indexAndReport(
       return printRecord(finding, `${finding.kind}  ${finding.key}  ${finding.what}`);
     },
   });
-  await printRecord(
-    { kind: "report", dryRun, ...report },
-    formatSummary(report, dryRun, segmentNoun),
-  );
+  await printRecord({ kind: "report", dryRun, ...report }, formatSummary(report, dryRun));
   if (!report.complete) return INTERRUPTED;
   return findings > 0 ? 1 : 0;
 }
 
-function formatSummary(report: IndexBucketReport, dryRun: boolean, segmentNoun: string): string {
-  const { chunks, missing, missingBytes, made, strays, outdated, complete } = report;
+function formatSummary(report: IndexBucketReport, dryRun: boolean): string {
+  const { chunks, missing, missingBytes, made, strays, complete } = report;
   const chunkCounts = `${missing} of ${chunks} chunks`;
   const bytes = formatByteCount(missingBytes);
   const deleted = dryRun ? "would be deleted" : "deleted";
   const clauses = [
     dryRun
-      ? `${chunkCounts} have no ${segmentNoun}: ${bytes} would be read`
-      : `${chunkCounts} had no ${segmentNoun}, ${bytes}: ${made} made`,
+      ? `${chunkCounts} have no index segment: ${bytes} would be read`
+      : `${chunkCounts} had no index segment, ${bytes}: ${made} made`,
   ];
   if (strays > 0) clauses.push(`${strays} of removed chunks ${deleted}`);
-  if (outdated > 0) clauses.push(`${outdated} of an earlier release ${deleted}`);
   if (!complete) clauses.push("interrupted");
   return clauses.join("; ");
 }

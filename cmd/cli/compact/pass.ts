@@ -60,7 +60,6 @@ const args: ArgsDef = {
     type: "boolean",
     description: "Read chunks to build and merge index segments; --no-index-segments for none",
   },
-  "skip-files": { type: "boolean", description: "Former name of --index-segments" },
   "merge-overlaps": {
     type: "boolean",
     description: "Remove duplicate lines from overlapping chunks; --no-merge-overlaps keeps them",
@@ -145,10 +144,7 @@ async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise
     },
     dryRun: flags.isEnabled("dry-run"),
     verifyAllIndexes: true,
-    // Segments are built unless the flag is turned off under either of its names.
-    buildsSegments: ["index-segments", "skip-files"].every(
-      (name) => !flags.wasPassed(name) || flags.isEnabled(name),
-    ),
+    buildsSegments: !flags.wasPassed("index-segments") || flags.isEnabled("index-segments"),
     signal,
     ...(showsProgress && { onTable: drawTableProgress, onChunksMerged: drawMergeProgress }),
     ...(packAfterMs !== undefined && { recompression: createRecompressSettings(packAfterMs) }),

@@ -71,7 +71,7 @@ export function isUneventful(report: PassReport): boolean {
 
 /**
  * Formats the report as JSON. In it, `losses` is what retention removed, `withheld` is what it
- * would also remove with --confirm, and `skipFiles` counts the chunks that lacked an index segment.
+ * would also remove with --confirm, and `indexSegments` counts the chunks that lacked an index segment.
  */
 export function formatJsonReport(report: PassReport, { dryRun, streams }: ReportOptions): string {
   const { compaction, retention, sweep, segments, packed: recompression } = report;
@@ -108,7 +108,7 @@ export function formatJsonReport(report: PassReport, { dryRun, streams }: Report
     }),
     ...(sweep && { sweep: { ...sweep, failures: undefined } }),
     ...(report.orphans ? { orphans: report.orphans } : {}),
-    ...(missing > 0 && { skipFiles: { made, missing, missingKb } }),
+    ...(missing > 0 && { indexSegments: { made, missing, missingKb } }),
     ...(written + removed > 0 && { segments: { written, removed } }),
     ...(report.joined && { joined: { ...report.joined, failures: undefined } }),
     ...(report.overlaps?.chunksBefore && { overlaps: { ...report.overlaps, failures: undefined } }),

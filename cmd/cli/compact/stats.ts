@@ -79,12 +79,7 @@ async function printBucketStats(bucket: Bucket, flags: Flags): Promise<number> {
   return report.problems.length > 0 ? 1 : 0;
 }
 
-function* formatJson({
-  tenants,
-  tables,
-  skipFiles: indexSegments,
-  problems,
-}: BucketStats): Generator<string> {
+function* formatJson({ tenants, tables, indexSegments, problems }: BucketStats): Generator<string> {
   for (const { fromMs, throughMs, ...rest } of tenants) {
     const times =
       rest.chunks > 0 ? { from: formatMillis(fromMs), through: formatMillis(throughMs) } : {};
@@ -92,12 +87,12 @@ function* formatJson({
   }
   for (const { dayMs, ...rest } of tables)
     yield JSON.stringify({ kind: "table", ...rest, day: formatDay(dayMs) });
-  if (indexSegments.files > 0) yield JSON.stringify({ kind: "skip-files", ...indexSegments });
+  if (indexSegments.files > 0) yield JSON.stringify({ kind: "index-segments", ...indexSegments });
   for (const problem of problems) yield JSON.stringify({ kind: "problem", ...problem });
 }
 
 function* formatText(
-  { tenants, tables, skipFiles: indexSegments }: BucketStats,
+  { tenants, tables, indexSegments }: BucketStats,
   maxRows: number,
 ): Generator<string> {
   const shown = tenants.slice(0, maxRows);

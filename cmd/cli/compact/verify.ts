@@ -158,11 +158,7 @@ function formatSummary(report: VerifyReport): string {
     findings,
     complete,
   } = report;
-  const { files: segmentCount, outdated, strays } = report.skipFiles;
-  const staleSegmentNotes = [
-    ...(outdated > 0 ? [`${outdated} of another version`] : []),
-    ...(strays > 0 ? [`${strays} of removed chunks`] : []),
-  ];
+  const { files: segmentCount, strays } = report.indexSegments;
   const found = Object.entries(findings).filter(([, count]) => count > 0);
   const okMessage = recentUnindexed > 0 ? "no other findings" : "no problems found";
   const clauses = [
@@ -172,9 +168,10 @@ function formatSummary(report: VerifyReport): string {
   if (recentUnindexed > 0)
     clauses.push(`${recentUnindexed} not indexed yet: --grace 0s lists them`);
   if (marked > 0) clauses.push(`${marked} marked for deletion`);
-  if (segmentCount > 0)
-    clauses.push([pluralize(segmentCount, "index segment"), ...staleSegmentNotes].join(", "));
-  if (staleSegmentNotes.length > 0) clauses.push("compact index repairs them");
+  if (segmentCount > 0) {
+    const stale = strays > 0 ? `, ${strays} of removed chunks; compact index repairs them` : "";
+    clauses.push(pluralize(segmentCount, "index segment") + stale);
+  }
   clauses.push(
     found.length === 0 ? okMessage : found.map(([kind, count]) => `${count} ${kind}`).join(", "),
   );

@@ -176,19 +176,6 @@ export const STORAGE: readonly KeyDefinition[] = [
       "Write and use index segments, below lokits/segments/, which let queries skip the text of chunks",
     lokitsOnly: true,
   }),
-  setting("skip_cache_bytes", "size", {
-    default: "0",
-    flag: "store.skip-cache-bytes",
-    description:
-      "Older name of `index_segment_cache_bytes`, which wins if both differ from the default",
-    lokitsOnly: true,
-  }),
-  setting("skip_files", "bool", {
-    default: "true",
-    flag: "store.skip-files",
-    description: "Older name of `index_segments`",
-    lokitsOnly: true,
-  }),
   setting("congestion_control.enabled", "bool", {
     default: "false",
     flag: "store.congestion-control.enabled",

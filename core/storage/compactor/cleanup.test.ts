@@ -77,7 +77,7 @@ test("an override that was there before a tenant's first line needs no confirmat
   assert.deepEqual(await env.indexedLines(), []);
 });
 
-test("a pass deletes a legacy skip file whose chunk was removed by another compactor", async () => {
+test("a pass deletes the skip files of format 3, unless it is a dry run", async () => {
   const env = new CompactorTestEnv({ nowMs: NOW });
   await storeOneLine(env, "t");
   const key = `lokits/skip/t/1/${DAY_0.toString(16)}:${DAY_0.toString(16)}:1`;

@@ -8,7 +8,7 @@
  */
 
 import { UnknownVersion } from "../../lib/bytes/versioned-json.ts";
-import { Corrupt, Unavailable } from "../../model/errors.ts";
+import { Unavailable } from "../../model/errors.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
 import { groupBy } from "../../model/maps.ts";
 import type { Schema } from "../../model/schema.ts";
@@ -46,7 +46,6 @@ import {
   mergeColdChunks,
 } from "./merge-chunks.ts";
 import { mergeOverlaps } from "./merge-overlaps.ts";
-import { deleteOrphanSkipFiles } from "./orphan-skip-files.ts";
 import { type OrphanOptions, recoverForDeletes, recoverOrphans } from "./orphans.ts";
 import {
   type RecompressReport,
@@ -70,6 +69,7 @@ import {
   type SegmentReport,
 } from "./segments.ts";
 import { useSharedListing, withSharedListings } from "./shared-listing.ts";
+import { deleteSkipFiles } from "./skip-files-migration.ts";
 import { isStoreFull } from "./spare-space.ts";
 import { findWaitingRequests, type SweepOptions, type SweepReport, sweep } from "./sweep.ts";
 import { reportProcessed, reportRetention } from "./telemetry.ts";
@@ -138,7 +138,7 @@ export interface PassRetention extends RetentionReport {
 /** A single pass scans for orphans this long, and leaves the rest to the next one. */
 const ORPHAN_SCAN_MS = 120_000;
 
-/** Runs every step once. A dry run skips orphan recovery, the sweep and the skip file cleanup. */
+/** Runs every step once. A dry run skips orphan recovery and the sweep. */
 export async function runPass(passOptions: PassOptions): Promise<PassReport> {
   const maintenance = new SegmentMaintenance();
   const options = { ...withSharedListings(passOptions), onMerged: maintenance.onMerged };
@@ -153,6 +153,7 @@ export async function runPass(passOptions: PassOptions): Promise<PassReport> {
     const segments = await updateSegments();
     return { compaction, retention, joined, overlaps, packed, sweep: undefined, segments };
   }
+  await deleteSkipFiles(options);
   const { count: orphans } = await runOrphanScan(options, options.clock.ticksMs() + ORPHAN_SCAN_MS);
   const [compaction, retention] = await withSweepOnFullStore(options, async () => {
     return [await runCompaction(options), await runRetention(options)] as const;
@@ -161,7 +162,6 @@ export async function runPass(passOptions: PassOptions): Promise<PassReport> {
   const overlaps = await runOverlapMerge(options);
   const packed = await runRecompression(options);
   const sweep = await runSweep(options);
-  await runSkipFileCleanup(options);
   return {
     compaction,
     retention,
@@ -492,23 +492,6 @@ async function findTablesHoldingBack(
     range,
     error: new Unavailable(problem),
   }));
-}
-
-/** Deletes the skip files (a retired per-chunk search index) of chunks that no longer exist. */
-export async function runSkipFileCleanup(options: PassOptions): Promise<void> {
-  const { locations, logger } = options;
-  // Takes one location for each distinct object store.
-  for (const indexLocation of new Map(
-    locations.map((location) => [location.objects, location]),
-  ).values()) {
-    try {
-      const count = await deleteOrphanSkipFiles(createSweepOptions(indexLocation, options));
-      if (count > 0) logger.log("info", "deleted skip files of removed chunks", { count });
-    } catch (err) {
-      if (!(err instanceof Corrupt || err instanceof Unavailable)) throw err;
-      logger.log("warn", "skip files of removed chunks are not deleted", { err });
-    }
-  }
 }
 
 /** Returns the sweep options for one store, with every index that can reference its chunks. */

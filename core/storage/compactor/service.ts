@@ -21,7 +21,6 @@ import {
   runOverlapMerge,
   runRecompression,
   runRetention,
-  runSkipFileCleanup,
   runSweep,
   withSweepOnFullStore,
 } from "./pass.ts";
@@ -29,15 +28,11 @@ import { type ClockReading, readClocks } from "./retention-clock.ts";
 import { snapshotRules } from "./retention-policy.ts";
 import { SegmentMaintenance, type SegmentReport } from "./segments.ts";
 import { withSharedListings } from "./shared-listing.ts";
+import { deleteSkipFiles } from "./skip-files-migration.ts";
 import { isSweepDue, type SweepReport } from "./sweep.ts";
 
 /** How often to check for chunks whose deletion delay has passed. */
 const SWEEP_INTERVAL_MS = 60_000;
-/**
- * Leftover skip files (a retired per-chunk search index) are removed once per this many passes,
- * because finding them reads the whole index.
- */
-const CLEANUP_PASSES = 36;
 /**
  * The delay before the first search for chunks without a segment, and the number of recent days
  * searched.
@@ -93,7 +88,7 @@ export class Compactor {
   /** The marks of a failed sweep stay due, and are retried only by full passes. */
   #hasSweepFailed = false;
   #hasHeldLease = false;
-  #passes = 0;
+  #isMigrated = false;
   readonly #segments = new SegmentMaintenance();
   readonly #finishedTables = new Map<string, string>();
 
@@ -196,6 +191,8 @@ export class Compactor {
     const startMs = clock.ticksMs();
     // The deadline for chunk merging and recompression.
     const untilMs = startMs + compactionIntervalMs / 2;
+    if (!this.#isMigrated) await deleteSkipFiles(options);
+    this.#isMigrated = true;
     const retention = await withSweepOnFullStore(options, async () => {
       const { failures } = await runCompaction({
         ...options,
@@ -212,7 +209,6 @@ export class Compactor {
       return report;
     });
     const sweep = await this.#sweep(options);
-    if (this.#passes++ % CLEANUP_PASSES === 0) await runSkipFileCleanup(options);
     const joined = await runChunkMerge(options, untilMs);
     if (joined !== undefined && joined.chunksBefore > 0) {
       const { chunksBefore: before, chunksAfter: after, duplicates } = joined;

@@ -70,10 +70,7 @@ export interface BucketStats {
   readonly tenants: readonly TenantStats[];
   /** Oldest first. */
   readonly tables: readonly TableStats[];
-  /**
-   * The search index files of all tenants: index segments and the "skip files" of earlier releases.
-   */
-  readonly skipFiles: SegmentUsage;
+  readonly indexSegments: SegmentUsage;
   /** Index files that could not be read, and why. */
   readonly problems: readonly { readonly key: string; readonly problem: string }[];
 }
@@ -94,8 +91,13 @@ export async function bucketStats(options: StatsOptions): Promise<BucketStats> {
   for (const [table, files] of groupByTable(indexFiles)) {
     tables.push(await collector.collectTable(table, files, totalIndexBytes));
   }
-  const skipFiles = await measureSegments(options.store, options);
-  return { tenants: collector.summarizeTenants(), tables, skipFiles, problems: collector.problems };
+  const indexSegments = await measureSegments(options.store, options);
+  return {
+    tenants: collector.summarizeTenants(),
+    tables,
+    indexSegments,
+    problems: collector.problems,
+  };
 }
 
 interface TenantSum extends ChunkTotals {

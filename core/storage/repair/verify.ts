@@ -63,10 +63,7 @@ export interface VerifyReport extends ObjectCounts {
   readonly young: number;
   /** The number of unindexed chunks that are marked for deletion. */
   readonly marked: number;
-  /**
-   * The check of the search index files: index segments and the "skip files" of earlier releases.
-   */
-  readonly skipFiles: SegmentCheckResult;
+  readonly indexSegments: SegmentCheckResult;
   readonly findings: Readonly<Record<Finding["kind"], number>>;
   /** Whether verification passed, meaning that no finding counts as a failure. */
   readonly sound: boolean;
@@ -97,7 +94,7 @@ class Verification {
   readonly #beforeSchema: StoredChunkInfo[] = [];
   readonly #markedForDeletion = new ChunkRefTable();
   #markedCount = 0;
-  #segmentResult: SegmentCheckResult = { files: 0, bytes: 0, outdated: 0, strays: 0 };
+  #segmentResult: SegmentCheckResult = { files: 0, bytes: 0, strays: 0 };
 
   constructor(options: VerifyOptions) {
     this.#options = options;
@@ -139,7 +136,7 @@ class Verification {
       listed: this.#listed,
       young: this.#recentUnindexed,
       marked: this.#markedCount,
-      skipFiles: this.#segmentResult,
+      indexSegments: this.#segmentResult,
       ...progress.counts,
       findings: this.#findingCounts,
       sound: !failed,

@@ -649,7 +649,7 @@ function memoryIndexUsage(ingesterUrl: string) {
 }
 
 function buildIndex(testbed: Testbed, bucket: string): Promise<void> {
-  return testbed.command("compact", "skip-files", "--store", bucket);
+  return testbed.command("compact", "index", "--store", bucket);
 }
 
 function copyBucket(testbed: Testbed, bucket: string): string {

@@ -76,8 +76,7 @@ const SHARED_SETTINGS: Settings = {
 
 const PORTS_PER_CLUSTER = 25;
 
-/** `skip_files` is another name for `index_segments`, so this turns the segments off. */
-export const NO_INDEX = { storage_config: { skip_files: false } };
+export const NO_INDEX = { storage_config: { index_segments: false } };
 
 export class Testbed {
   readonly data: Dataset;

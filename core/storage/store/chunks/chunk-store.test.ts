@@ -27,11 +27,9 @@ test("concurrent reads share a request, and later ones hit the cache", async () 
   );
 });
 
-test("removing a chunk evicts it from the cache and deletes its legacy skip file", async () => {
-  const { objects, key, location, store } = await setUp();
-  await objects.put(`lokits/skip/${key}`, new Uint8Array(1));
+test("removing a chunk evicts it from the cache", async () => {
+  const { location, store } = await setUp();
   assert.ok(await store.get(location));
   await store.remove(location);
   assert.equal(await store.get(location), undefined);
-  assert.equal(await objects.get(`lokits/skip/${key}`), undefined);
 });

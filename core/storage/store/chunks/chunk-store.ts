@@ -1,8 +1,7 @@
 /**
  * Reads, writes and deletes chunks. Writes use the "native" object name, which is the one that Loki
  * would use in this store. Reads try every naming scheme, because a bucket copied between a disk
- * and S3 keeps its names. Deleting a chunk also deletes its skip file, a per-chunk index that
- * earlier releases wrote.
+ * and S3 keeps its names.
  */
 
 import { toSharedMemory } from "../../../lib/bytes/copy.ts";
@@ -21,7 +20,6 @@ import { chunkKey, filesystemKey, hasStreamFolders } from "../../chunk/keys.ts";
 import { type ChunkObject, chunkInObject, openObject } from "../../chunk/object.ts";
 import type { BlockRanges } from "../../segment/block-ranges.ts";
 import { objectExists } from "../objects/visibility.ts";
-import { hasLegacySkipFiles, legacySkipKey } from "../segments/legacy-skip-files.ts";
 import type { ChunkLocation, StoredChunk } from "../sink.ts";
 import { asUnreadableError } from "../unreadable.ts";
 import { assembleChunk, planBlockReads } from "./read-blocks.ts";
@@ -88,11 +86,6 @@ export class ChunkStore {
   #hasNonNativeNames = false;
   /** The number of misses since a retry last found a chunk. */
   #misses = 0;
-  /**
-   * Checked once, so that a bucket without legacy skip files needs no extra request per deleted
-   * chunk.
-   */
-  #hasLegacySkipFiles: Promise<boolean> | undefined;
 
   constructor(options: ChunkStoreOptions) {
     this.#options = options;
@@ -276,8 +269,6 @@ export class ChunkStore {
   async remove(location: ChunkLocation): Promise<void> {
     const { objects } = this.#options;
     this.#cache.delete(chunkCacheKey(location));
-    this.#hasLegacySkipFiles ??= hasLegacySkipFiles(objects).catch(() => true);
-    if (await this.#hasLegacySkipFiles) await objects.delete(legacySkipKey(location));
     const native = objectName(location, this.#nativeNaming(location));
     if (this.#deletions++ >= PROBED_DELETIONS && !this.#hasNonNativeNames)
       return await objects.delete(native);
