@@ -62,12 +62,11 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
     hasSharedRings && roles.includes("ingester")
       ? new PeerHistory(config, openPeerMarker(config, logger), logger)
       : undefined;
-  const mayStartAlone = isSelfContained(roles) && history?.hadPeers === false;
   let stores: RingStores | undefined;
   if (hasSharedRings) {
     const { openRingStores } = await import("./ring-stores.ts");
     const onSeedStatus = (status: SeedStatus) => history?.noteSeeds(status);
-    stores = await openRingStores(config, { ...deps, onSeedStatus }, mayStartAlone);
+    stores = await openRingStores(config, { ...deps, onSeedStatus });
   }
   const gossip = stores?.gossip;
   const rings = createRings(

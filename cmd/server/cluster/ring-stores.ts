@@ -5,7 +5,6 @@
 
 import { readFileSync } from "node:fs";
 import { consulKeyValue } from "../../../adapters/cluster/consul/consul.ts";
-import { DeferredRingStore } from "../../../core/cluster/ring/deferred-store.ts";
 import { etcdKeyValue } from "../../../core/cluster/ring/etcd.ts";
 import { KvRingStore } from "../../../core/cluster/ring/kv-store.ts";
 import type { Config } from "../../../core/config/config.ts";
@@ -30,13 +29,9 @@ const ETCD_MESSAGE_LIMITS = { maxReceiveBytes: 16 << 20, maxSendBytes: 16 << 20 
 
 /**
  * Opens the stores of all rings. Call this only if the rings are shared with other processes.
- * Throws if the ingester ring's store is unreachable, unless `mayStartAlone` is set.
+ * Throws if the ingester ring's store is unreachable.
  */
-export async function openRingStores(
-  config: Config,
-  deps: GossipDeps,
-  mayStartAlone = false,
-): Promise<RingStores> {
+export async function openRingStores(config: Config, deps: GossipDeps): Promise<RingStores> {
   const { clock, random } = runtime;
   // The stores have their own signal because members leave the rings after the module's signal
   // aborts.
@@ -60,23 +55,7 @@ export async function openRingStores(
     watch: (key, changed) => stores.get(key)!.watch(key, changed),
   };
   // This update changes nothing. It checks that the store is reachable.
-  await store
-    .update(ringKey(config, "ingester"), () => undefined)
-    .catch((err) => {
-      if (!mayStartAlone) throw err;
-      deps.logger.log(
-        "warn",
-        "the ring's store is unreachable: running standalone until it responds",
-        {
-          err,
-          hint: "a single process needs none: set kvstore.store to inmemory",
-        },
-      );
-      for (const [key, ringStore] of stores) {
-        if (ringStore instanceof KvRingStore)
-          stores.set(key, new DeferredRingStore(ringStore, clock, deps.signal));
-      }
-    });
+  await store.update(ringKey(config, "ingester"), () => undefined);
   const close = async () => {
     shutdown.abort();
     await gossip?.close();
