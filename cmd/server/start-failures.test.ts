@@ -29,3 +29,11 @@ test("an unreachable Consul stops the start, and the error names its address", a
     assert.ok(stderr.includes(address), stderr);
   });
 });
+
+test("an invalid ruler block stops the start, even without rules", async () => {
+  await inFolder(async (cwd) => {
+    const { code, stderr } = await serve(cwd, 'ruler: {alertmanager_url: "127.0.0.1:1"}');
+    assert.equal(code, 1, stderr);
+    assert.match(stderr, /invalid ruler config: .*alertmanager_url/);
+  });
+});

@@ -47,7 +47,7 @@ export function listWebhookWarnings(config: Config): string[] {
 }
 
 /** Returns the webhook's keys that are set, other than its URL. */
-export function listWebhookOptions(config: Config): string[] {
+function listWebhookOptions(config: Config): string[] {
   return [
     "ruler.webhook_format",
     "ruler.webhook_template",

@@ -4,13 +4,8 @@ import type { Config } from "../../../core/config/config.ts";
 import { ConfigError } from "../../../core/config/config-error.ts";
 import { rolesOf, splitTargets } from "../../../core/config/targets.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
-import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
-import { NOOP_METER } from "../../../core/ports/meter.ts";
-import { hasRules } from "../../../core/server/roles/ruler.ts";
-import { listWebhookOptions } from "./chat-defaults.ts";
 import { ruleStorageOpener } from "./rule-storage.ts";
 
-const LIST_TIMEOUT_MS = 5000;
 const RECEIVER_KEYS = ["alertmanager_url", "webhook_url", "remote_write.enabled"];
 const OTHER_VALIDATED_KEYS = [
   "external_labels",
@@ -65,10 +60,6 @@ export async function checkRuler(config: Config, { isVerifying = false } = {}): 
   } catch (error) {
     if (!(error instanceof BadRequest)) throw error;
     const text = `invalid ruler config: ${error.message}`;
-    // No configuration of an earlier release has these keys, so they need no leniency.
-    const isWebhookOption = listWebhookOptions(config).some((key) => text.includes(key));
-    if (!isVerifying && !isWebhookOption && (await canServeWithoutRuler(config)))
-      return [`${text}; no rules are evaluated until this is corrected`];
     throw new ConfigError("values", text, [{ text }]);
   }
 }
@@ -76,21 +67,4 @@ export async function checkRuler(config: Config, { isVerifying = false } = {}): 
 function includesRuler(config: Config): boolean {
   const targets = splitTargets(config.text("target"));
   return rolesOf(targets, { legacy: config.bool("legacy_read_target") }).includes("ruler");
-}
-
-/**
- * Whether the server may start despite an invalid `ruler` block, which it may with `-target=all`
- * and no rules. The first lokits release ignored that block, and such configurations must keep
- * working.
- */
-async function canServeWithoutRuler(config: Config): Promise<boolean> {
-  if (config.text("target") !== "all") return false;
-  try {
-    const storage = await ruleStorageOpener(config)!({ logger: NOOP_LOGGER, meter: NOOP_METER });
-    return !(await hasRules(storage, AbortSignal.timeout(LIST_TIMEOUT_MS)));
-  } catch {
-    // The storage cannot be listed, so assume that it has rules. Starting would silently drop their
-    // alerts.
-    return false;
-  }
 }
