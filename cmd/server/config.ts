@@ -34,11 +34,12 @@ import { readTextFile } from "../platform/text-file.ts";
 import { BUILD, formatVersion } from "../platform/version.ts";
 import { type ConfiguredStore, openConfigured } from "../stores/store-config.ts";
 import { checkMemberPorts } from "./auth/open-ports.ts";
+import { linkSplitDirectories } from "./data-directory-migration.ts";
 import { usesCurrentDefaults } from "./defaults-marker.ts";
 import { type ExistingBucket, examineExistingBucket } from "./existing-bucket.ts";
-import { chooseStorageDirectory, unreadLocalChunkWarnings } from "./legacy-data-location.ts";
 import { listWebhookWarnings } from "./ruler/chat-defaults.ts";
 import { checkRuler } from "./ruler/ruler-check.ts";
+import { unreadLocalChunkWarnings } from "./unread-chunks.ts";
 
 /**
  * The validated server settings. They exclude the object stores, which are opened only when the
@@ -107,7 +108,6 @@ export async function loadSettings(
       isNew = await usesCurrentDefaults(folder);
       return isNew;
     },
-    locateData: chooseStorageDirectory,
     memoryBudgetBytes: chooseBudgetBytes(memoryLimit()),
     check: (config, isReadOnly) => [
       ...findLimitProblems(config),
@@ -116,13 +116,17 @@ export async function loadSettings(
   };
   let loaded = await loadConfig(options);
   const verifyOnly = loaded.verify || loaded.listTargets || loaded.healthUrl !== undefined;
-  const bucket =
-    loaded.isDefaultServer && !verifyOnly && loaded.target !== "gateway"
-      ? await examineExistingBucket(loaded.config, {
-          isNewFolder: isNew,
-          isReadOnly: loaded.readOnlyFolder !== undefined,
-        })
-      : undefined;
+  const opensDefaultStore = loaded.isDefaultServer && !verifyOnly && loaded.target !== "gateway";
+  const linkWarnings =
+    opensDefaultStore && loaded.readOnlyFolder === undefined
+      ? await linkSplitDirectories(loaded.config)
+      : [];
+  const bucket = opensDefaultStore
+    ? await examineExistingBucket(loaded.config, {
+        isNewFolder: isNew,
+        isReadOnly: loaded.readOnlyFolder !== undefined,
+      })
+    : undefined;
   if (bucket?.periods.length)
     loaded = await loadConfig({
       ...options,
@@ -133,6 +137,7 @@ export async function loadSettings(
   const checked = buildCheckedSettings(loaded);
   const warnings = [
     ...checked.warnings,
+    ...linkWarnings,
     ...(bucket?.warnings ?? []),
     ...listWebhookWarnings(loaded.config),
     ...(await checkRuler(loaded.config, { isVerifying: loaded.verify })),

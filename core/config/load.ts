@@ -51,8 +51,6 @@ export interface LoadOptions {
    * Drilldown defaults. An older directory keeps its labels.
    */
   readonly isNewDataDir?: (folder: string) => Promise<boolean>;
-  /** Where a server without a file keeps chunks or rules; by default in `<dataDir>/<name>`. */
-  readonly locateData?: (dataDir: string, name: "chunks" | "rules") => Promise<DataLocation>;
   /** Replaces the default server's schema with the one that its bucket has. */
   readonly detectedPeriods?: readonly DetectedPeriod[];
   /** The process's memory budget, from which the default server derives its limits. */
@@ -61,11 +59,6 @@ export interface LoadOptions {
   readonly hasForeignBucket?: boolean;
   /** Additional validation by higher layers, such as of selectors. */
   readonly check?: (config: Config, isReadOnly: boolean) => readonly string[];
-}
-
-export interface DataLocation {
-  readonly path: string;
-  readonly warning?: string;
 }
 
 export interface LoadedConfig {
@@ -133,9 +126,8 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
     const message = "--collect cannot be combined with --read-only, which stores nothing";
     throw new ConfigError("flag", message, [{ text: message }]);
   }
-  // Only a file or `--store` can switch the built-in configuration to an object store. Earlier
-  // releases kept data on the local disk despite other storage flags, so honouring those flags now
-  // would hide that data.
+  // Only a file or `--store` can switch the built-in configuration to an object store. A stray
+  // flag or variable of a provider must not hide the data on the local disk.
   const mayUseObjectStore =
     isDefaultServer && file.problems.length === 0 && (text ?? processFlags.store) !== undefined;
   const store = mayUseObjectStore ? configuredStore(new Config(explicitLayers)) : undefined;
@@ -199,7 +191,6 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
       ...environment.warnings,
       ...variableWarnings,
       ...file.warnings.map((warning) => `${fileName}: ${warning}`),
-      ...defaults.warnings,
       ...secondDocumentWarnings(fileName, file),
       ...(fileName === undefined ? await ignoredFileWarnings(options.readFile) : []),
       ...ignoredAndDeprecatedWarnings(explicit),
@@ -295,7 +286,7 @@ const RULE_STORAGE_KEY = /^ruler[._]storage(?!\.local\.writable)|\.rules_directo
 async function buildDefaultServerLayer(
   explicit: readonly Layer[],
   store: DefaultStore | undefined,
-  { isNewDataDir, locateData, detectedPeriods = [] }: LoadOptions,
+  { isNewDataDir, detectedPeriods = [] }: LoadOptions,
 ): Promise<ParsedFile> {
   const folder = new Config([...explicit, DEFAULT_SERVER_LAYER]).text("common.path_prefix");
   const layer = new Map([
@@ -304,15 +295,12 @@ async function buildDefaultServerLayer(
     ...createDetectedLayer(detectedPeriods),
   ]);
   const dataDir = (folder || DEFAULT_DATA_DIR).replace(/\/$/, "");
-  const warnings: string[] = [];
   for (const name of ["chunks", "rules"] as const) {
     const key = `common.storage.filesystem.${name}_directory`;
     // `common.storage` allows only one backend, so an object store there replaces the directories.
     if (store?.isCommon) layer.delete(key);
     if (store?.isCommon || explicit.some((source) => source.has(key))) continue;
-    const location = store === undefined ? await locateData?.(dataDir, name) : undefined;
-    layer.set(key, location?.path ?? `${dataDir}/${name}`);
-    if (location?.warning !== undefined) warnings.push(location.warning);
+    layer.set(key, `${dataDir}/${name}`);
   }
   if (store !== undefined) {
     const periods = new Config([layer]).items(PERIODS_KEY);
@@ -321,7 +309,7 @@ async function buildDefaultServerLayer(
       periods.map((period) => ({ ...period, object_store: store.name })),
     );
   }
-  return { ...NO_FILE, layer, warnings };
+  return { ...NO_FILE, layer };
 }
 
 /** The first file of `-config.file` that exists; undefined when the flag is not given. */
