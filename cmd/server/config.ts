@@ -35,7 +35,7 @@ import { BUILD, formatVersion } from "../platform/version.ts";
 import { type ConfiguredStore, openConfigured } from "../stores/store-config.ts";
 import { checkMemberPorts } from "./auth/open-ports.ts";
 import { linkSplitDirectories } from "./data-directory-migration.ts";
-import { usesCurrentDefaults } from "./defaults-marker.ts";
+import { isBegunByLokits } from "./directory-marker.ts";
 import { type ExistingBucket, examineExistingBucket } from "./existing-bucket.ts";
 import { listWebhookWarnings } from "./ruler/chat-defaults.ts";
 import { checkRuler } from "./ruler/ruler-check.ts";
@@ -52,10 +52,7 @@ export interface CheckedSettings {
   readonly target: readonly string[];
   /** True when the built-in configuration applies: there is no file, or it has no schema. */
   readonly zeroConfig: boolean;
-  /**
-   * Whether a zero-config server uses the Loki 3 defaults. It does if its data directory is empty
-   * or was created with those defaults.
-   */
+  /** Whether the data directory of a zero-config server was empty when lokits first used it. */
   readonly isNewFolder: boolean;
   /** Who wrote the bucket. One that a `schema_config` describes counts as that of lokits. */
   readonly bucketOwner: ExistingBucket["owner"];
@@ -97,17 +94,13 @@ export async function loadSettings(
   args: readonly string[],
 ): Promise<AppSettings | VerifyOnlySettings> {
   handleVersionAndHelp(args);
-  let isNew = false;
   const options: LoadOptions = {
     args,
     readFile: readTextFile,
     env: process.env,
     nowMs: Date.now(),
     folder: ".",
-    isNewDataDir: async (folder) => {
-      isNew = await usesCurrentDefaults(folder);
-      return isNew;
-    },
+    enablesDrilldown: true,
     memoryBudgetBytes: chooseBudgetBytes(memoryLimit()),
     check: (config, isReadOnly) => [
       ...findLimitProblems(config),
@@ -121,6 +114,8 @@ export async function loadSettings(
     opensDefaultStore && loaded.readOnlyFolder === undefined
       ? await linkSplitDirectories(loaded.config)
       : [];
+  const isNew =
+    loaded.isDefaultServer && (await isBegunByLokits(loaded.config.text("common.path_prefix")));
   const bucket = opensDefaultStore
     ? await examineExistingBucket(loaded.config, {
         isNewFolder: isNew,

@@ -8,7 +8,7 @@ import { resolve } from "node:path";
 import { ignoreErrorCodes } from "../../adapters/disk/files.ts";
 import type { Config } from "../../core/config/config.ts";
 import { DEFAULT_DATA_DIR } from "../../core/config/default-server.ts";
-import { MARKER_FILE } from "./defaults-marker.ts";
+import { MARKER_FILE } from "./directory-marker.ts";
 import { listEntries } from "./unread-chunks.ts";
 
 /** Returns a warning for each link that it creates. */

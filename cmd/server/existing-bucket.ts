@@ -15,7 +15,7 @@ import {
 import { combineIndexes, findIndexPrefixes, isTopLevel } from "../stores/index-prefixes.ts";
 import type { OpenedStore } from "../stores/remote-opener.ts";
 import { openConfigured } from "../stores/store-config.ts";
-import { writeDefaultsMarker } from "./defaults-marker.ts";
+import { writeDirectoryMarker } from "./directory-marker.ts";
 
 /** A server must start during an outage of its store, so it does not wait longer for a request. */
 const REQUEST_TIMEOUT = { clock: runtime.clock, ms: 5000 };
@@ -52,7 +52,7 @@ export async function examineExistingBucket(
       if (isReadOnly) return { owner, periods: all.periods, warnings };
     }
     try {
-      if (isNewFolder) await writeDefaultsMarker(dataDir);
+      if (isNewFolder) await writeDirectoryMarker(dataDir);
       await withTimeout(REQUEST_TIMEOUT, (signal) =>
         recordOrigin(store.objects, origin, { signal }),
       );

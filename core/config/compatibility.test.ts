@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { describeMissingDrilldownFeatures } from "./compatibility.ts";
-import { type LoadedConfig, type LoadOptions, loadConfig } from "./load.ts";
+import { type LoadedConfig, loadConfig } from "./load.ts";
 
 function schema(version: string): string {
   return `
@@ -19,15 +19,6 @@ schema_config:
 async function load(text: string, version = "v13"): Promise<LoadedConfig> {
   const readFile = async () => text + schema(version);
   return await loadConfig({ args: ["-config.file=x"], readFile, env: {} });
-}
-
-async function loadDefaultServer(isNewDataDir: LoadOptions["isNewDataDir"]): Promise<LoadedConfig> {
-  return await loadConfig({
-    args: [],
-    readFile: async () => undefined,
-    env: {},
-    ...(isNewDataDir && { isNewDataDir }),
-  });
 }
 
 const SERVICE_NAME_KEY = "limits_config.discover_service_name";
@@ -76,19 +67,16 @@ test("an unknown compatibility release is rejected", async () => {
   });
 });
 
-test("the default server enables Drilldown features only in a new data directory", async () => {
-  const checkedFolders: string[] = [];
-  const fresh = await loadDefaultServer(async (folder) => {
-    checkedFolders.push(folder);
-    return true;
+test("the default server enables the features of Drilldown", async () => {
+  const fresh = await loadConfig({
+    args: [],
+    readFile: async () => undefined,
+    env: {},
+    enablesDrilldown: true,
   });
-  assert.deepEqual(checkedFolders, ["./lokits-data"]);
   assert.equal(missingFeatures(fresh), "");
   // The default server does not take Loki 3's stricter limits.
   assert.equal(fresh.config.bytes("limits_config.max_line_size"), 0);
-  const older = await loadDefaultServer(async () => false);
-  assert.deepEqual(older.config.list(SERVICE_NAME_KEY), []);
-  assert.match(missingFeatures(older), /service names/);
 });
 
 /**
@@ -150,8 +138,7 @@ test("metadata is accepted only once the v13 period has begun", async () => {
   assert.equal(listEnabledFeatures(await loadOnDay("2024-01-01")), "metadata volumes warning");
 });
 
-test("a Loki 3 key does not enable label discovery in an existing default data directory", async () => {
-  // The file has no schema, and without `isNewDataDir` the directory counts as an existing one.
+test("a Loki 3 key does not enable label discovery in a file without a schema", async () => {
   const loaded = await loadConfig({
     args: ["-config.file=x"],
     readFile: async () => LOKI_3_ONLY_YAML,

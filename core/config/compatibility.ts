@@ -1,8 +1,8 @@
 /**
  * Selects which Loki release's defaults apply. Unless `compatibility: "3"` is set, they are those
  * of Loki 2.9.1, so that switching to lokits does not change stream labels. There are two
- * exceptions: the built-in configuration enables the features of Grafana's Logs Drilldown in a new
- * data directory, and a few defaults are inferred from the file if `compatibility` is unset.
+ * exceptions: the built-in configuration enables the features of Grafana's Logs Drilldown,
+ * and a few defaults are inferred from the file if `compatibility` is unset.
  */
 import { quote } from "../lib/go/quote.ts";
 import { Config } from "./config.ts";

@@ -13,7 +13,7 @@ function load(file: string | undefined, args: string[] = [], env = {}): Promise<
   return loadConfig({
     args: [...(file === undefined ? [] : ["-config.file=x"]), ...args],
     readFile: async (name) => (name === "x" ? file : undefined),
-    isNewDataDir: async () => true,
+    enablesDrilldown: true,
     env,
   });
 }

@@ -46,11 +46,8 @@ export interface LoadOptions {
    * The fallback parent directory for a server's chunks. Commands that only locate a store omit it.
    */
   readonly folder?: string;
-  /**
-   * Reports whether the default server's data directory is new, or was created with the Logs
-   * Drilldown defaults. An older directory keeps its labels.
-   */
-  readonly isNewDataDir?: (folder: string) => Promise<boolean>;
+  /** Whether the built-in configuration has the features of Logs Drilldown, which add labels. */
+  readonly enablesDrilldown?: boolean;
   /** Replaces the default server's schema with the one that its bucket has. */
   readonly detectedPeriods?: readonly DetectedPeriod[];
   /** The process's memory budget, from which the default server derives its limits. */
@@ -132,7 +129,7 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
     isDefaultServer && file.problems.length === 0 && (text ?? processFlags.store) !== undefined;
   const store = mayUseObjectStore ? configuredStore(new Config(explicitLayers)) : undefined;
   const defaults = isDefaultServer
-    ? await buildDefaultServerLayer(explicitLayers, store, options)
+    ? buildDefaultServerLayer(explicitLayers, store, options)
     : NO_FILE;
   const inferred = isDefaultServer
     ? NOTHING_INFERRED
@@ -283,14 +280,14 @@ const NO_FILE: ParsedFile = {
 const PERIODS_KEY = "schema_config.configs";
 const RULE_STORAGE_KEY = /^ruler[._]storage(?!\.local\.writable)|\.rules_directory$/;
 
-async function buildDefaultServerLayer(
+function buildDefaultServerLayer(
   explicit: readonly Layer[],
   store: DefaultStore | undefined,
-  { isNewDataDir, detectedPeriods = [] }: LoadOptions,
-): Promise<ParsedFile> {
+  { enablesDrilldown, detectedPeriods = [] }: LoadOptions,
+): ParsedFile {
   const folder = new Config([...explicit, DEFAULT_SERVER_LAYER]).text("common.path_prefix");
   const layer = new Map([
-    ...((await isNewDataDir?.(folder)) ? DRILLDOWN_LAYER : []),
+    ...(enablesDrilldown ? DRILLDOWN_LAYER : []),
     ...DEFAULT_SERVER_LAYER,
     ...createDetectedLayer(detectedPeriods),
   ]);

@@ -9,7 +9,7 @@ import { BucketRuleStore } from "../../../core/ruler/store/bucket.ts";
 import { DEFAULTS_KEY } from "../../../core/storage/compactor/keys.ts";
 import { requireConfirmation } from "../../../core/storage/compactor/retention-policy.ts";
 import type { Finding } from "../../../core/storage/repair/finding.ts";
-import { MARKER_FILE } from "../../server/defaults-marker.ts";
+import { MARKER_FILE } from "../../server/directory-marker.ts";
 import { openRuleStore } from "../../server/ruler/move-rules.ts";
 import { ruleStorageOpener } from "../../server/ruler/rule-storage.ts";
 import { isCompactedByLokits, isWrittenByLokits } from "../../stores/bucket-origin.ts";

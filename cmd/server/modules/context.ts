@@ -31,7 +31,7 @@ import { type Deletes, openDeletes } from "../compactor/deletes.ts";
 import { openReadOnlyDeletes } from "../compactor/read-only-deletes.ts";
 import { openRemoteDeletes } from "../compactor/remote-deletes.ts";
 import type { AppSettings } from "../config.ts";
-import { writeDefaultsMarker } from "../defaults-marker.ts";
+import { writeDirectoryMarker } from "../directory-marker.ts";
 import { closeOpenFolders } from "../private-folders.ts";
 import { PatternDetection } from "../query/patterns.ts";
 import { getMemoryCache } from "../storage/caches.ts";
@@ -74,7 +74,7 @@ export async function createContext(settings: AppSettings): Promise<ModuleContex
   const logger = openLogger(settings, metrics);
   await closeOpenFolders(settings, logger);
   if (settings.isNewFolder && readOnlyFolder === undefined)
-    await writeDefaultsMarker(settings.dataDir);
+    await writeDirectoryMarker(settings.dataDir);
   if (hasRole("ingester")) await makeChunkFolder(config, schema);
 
   const telemetry = { logger, meter: metrics };

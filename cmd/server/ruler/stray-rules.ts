@@ -6,7 +6,7 @@ import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { hasRules } from "../../../core/server/roles/ruler.ts";
-import { MARKER_FILE } from "../defaults-marker.ts";
+import { MARKER_FILE } from "../directory-marker.ts";
 import { isInMemory, ruleStorageOpener } from "./rule-storage.ts";
 
 const LIST_TIMEOUT_MS = 5000;

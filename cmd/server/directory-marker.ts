@@ -1,10 +1,7 @@
 /**
- * Keeps an upgrade from changing the stream labels of a server that has no configuration file.
- *
- * New installations use Loki 3's default settings, which add labels such as `service_name`. Older
- * lokits releases used Loki 2.9.1's, and their installations must keep doing so. To tell the two
- * apart, a new data directory gets the marker file `begun.json`, which contains
- * `{"version":1,"defaults":"3","crc32c":"…"}`. A non-empty directory without it is an older one.
+ * Marks a data directory that was empty when a server without a configuration file first used it, so
+ * that its store is known not to be another program's. The marker is the file `begun.json`, which
+ * contains `{"version":1,"defaults":"3","crc32c":"…"}`.
  */
 
 import { readdir } from "node:fs/promises";
@@ -18,14 +15,14 @@ import { DEFAULTS_KEY } from "../../core/storage/compactor/keys.ts";
 import { withKeysInError } from "../platform/error-keys.ts";
 
 export const MARKER_FILE = "begun.json";
-/** The major version of Loki whose defaults new installations use. */
+/** The major version of Loki whose defaults the server uses. */
 const CURRENT_DEFAULTS = "3";
 
 /**
- * Whether the directory is empty or was created with the Loki 3 defaults. Throws if the marker is
+ * Whether the directory is empty or has the marker. Throws if the marker is
  * corrupt or from a later release.
  */
-export async function usesCurrentDefaults(folder: string): Promise<boolean> {
+export async function isBegunByLokits(folder: string): Promise<boolean> {
   return await withKeysInError(`common.path_prefix ${folder}`, async () => {
     const names = await ignoreErrorCodes(["ENOENT"], readdir(folder));
     // A freshly formatted volume contains lost+found, and a read-only server stores no lines.
@@ -48,10 +45,10 @@ export async function usesCurrentDefaults(folder: string): Promise<boolean> {
 }
 
 /**
- * Writes the marker. Call this before any other write, so that a crash cannot change the
- * directory's defaults.
+ * Writes the marker. Call this before any other write, so that a crash cannot leave
+ * files without it.
  */
-export async function writeDefaultsMarker(folder: string): Promise<void> {
+export async function writeDirectoryMarker(folder: string): Promise<void> {
   await withKeysInError(`common.path_prefix ${folder}`, async () => {
     const store = new DiskObjectStore(folder);
     await store.put(MARKER_FILE, encodeVersionedJson({ defaults: CURRENT_DEFAULTS }), {
