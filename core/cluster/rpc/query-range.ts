@@ -161,7 +161,7 @@ export const PATTERNS = message({ series: [1, repeated(PATTERN)] });
 export const STREAM_PATTERNS = message({
   series: [1, repeated(PATTERN)],
   labels: [2, string],
-  /** Set if the ingester counts only while it owns the stream. Before 0.5.0, every replica counted. */
+  /** Always set: an ingester counts only while it owns the stream. A querier of the release before reads it. */
   isShare: [3, bool],
 });
 

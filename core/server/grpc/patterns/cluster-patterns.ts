@@ -16,6 +16,7 @@ import type { PATTERNS } from "../../../cluster/rpc/query-range.ts";
 import type { Network, PeerCall } from "../../../cluster/rpc/quorum.ts";
 import { Quorum } from "../../../cluster/rpc/quorum.ts";
 import { isUnimplemented } from "../../../cluster/rpc/status.ts";
+import { compareText } from "../../../lib/bytes/text.ts";
 import { waitAtMost } from "../../../lib/concurrency/timeout.ts";
 import { compileSelectors } from "../../../lib/labels/label-policy.ts";
 import { printMatchers } from "../../../lib/labels/matcher.ts";
@@ -35,11 +36,6 @@ interface ClusterPatternsOptions extends Network {
 /** The line counts of each pattern, keyed by the stream's printed labels. */
 type SumsByStream = Map<string, PatternSum[]>;
 
-interface IngesterSums {
-  readonly streams: SumsByStream;
-  readonly isShare: boolean;
-}
-
 /** How long the remaining ingesters are awaited after a quorum has responded. */
 const OWNER_WAIT_MS = 2000;
 
@@ -55,7 +51,7 @@ export function clusterPatterns(cluster: ClusterPatternsOptions): PatternSource 
         readSums(callServerStream(peer, INGESTER_PATTERNS, request, options), step).catch(
           (error) => {
             // Loki's ingesters have no patterns.
-            if (isUnimplemented(error)) return { streams: new Map(), isShare: true };
+            if (isUnimplemented(error)) return new Map();
             throw error;
           },
         ),
@@ -70,11 +66,9 @@ export function clusterPatterns(cluster: ClusterPatternsOptions): PatternSource 
           request,
           callOptions,
         );
-        return [...(await readSums(messages, step)).streams.values()].flat();
+        return [...(await readSums(messages, step)).values()].flat();
       });
-      const ingesterSums = responses
-        .then((all) => addShares(all).map((sums) => keepVisibleStreams(sums, selectors)))
-        .then(pickMostCompleteReplicas);
+      const ingesterSums = responses.then((all) => listVisibleSums(all, selectors));
       const sums = await Promise.all([ingesterSums, ...dedicatedSums]);
       return mergePatterns(sums.flat(), step);
     },
@@ -86,13 +80,13 @@ async function readIngesters(
   cluster: ClusterPatternsOptions,
   callOptions: CallOptions,
   warn: ((text: string) => void) | undefined,
-  call: PeerCall<IngesterSums>,
-): Promise<IngesterSums[]> {
+  call: PeerCall<SumsByStream>,
+): Promise<SumsByStream[]> {
   const { ingesters, clock } = cluster;
   const done = new AbortController();
   const signal = AbortSignal.any([done.signal, callOptions.signal ?? done.signal]);
   const calls = new Map<string, Promise<void>>();
-  const responses = new Map<string, IngesterSums>();
+  const responses = new Map<string, SumsByStream>();
   try {
     await new Quorum(() => ingesters.allReplicas("read"), cluster, callOptions).call(
       (peer, options, member) => {
@@ -117,52 +111,28 @@ async function readIngesters(
   return [...responses.keys()].sort().map((id) => responses.get(id)!);
 }
 
-/** Combines the owners' shares, which then stand beside the full counts of earlier releases. */
-function addShares(responses: readonly IngesterSums[]): SumsByStream[] {
-  const shares: SumsByStream = new Map();
-  for (const { streams } of responses.filter(({ isShare }) => isShare))
-    for (const [labels, sums] of streams) getOrInsert(shares, labels, () => []).push(...sums);
-  return [shares, ...responses.filter(({ isShare }) => !isShare).map(({ streams }) => streams)];
-}
-
-function keepVisibleStreams(
-  sums: SumsByStream,
+function listVisibleSums(
+  responses: readonly SumsByStream[],
   selectors: readonly Selector[] | undefined,
-): SumsByStream {
-  if (selectors === undefined) return sums;
-  const isVisible = compileSelectors(selectors);
+): PatternSum[] {
+  const isVisible = selectors && compileSelectors(selectors);
   const streamCache = new StreamCache();
-  return new Map([...sums].filter(([text]) => isVisible(streamCache.fromText(text).labels)));
-}
-
-/**
- * For each stream, picks the replica that counted the most lines. The others may have restarted or
- * missed pushes.
- */
-function pickMostCompleteReplicas(responses: readonly SumsByStream[]): PatternSum[] {
-  const countLines = (sums: readonly PatternSum[] = []) =>
-    sums.reduce((lineCount, { total }) => lineCount + total, 0);
-  const bestByStream: SumsByStream = new Map();
-  for (const [labels, sums] of responses.flatMap((response) => [...response])) {
-    if (countLines(sums) > countLines(bestByStream.get(labels))) bestByStream.set(labels, sums);
-  }
-  // Sort the streams, because the merge result depends on their order and must not vary with
-  // response timing.
-  return [...bestByStream.keys()].sort().flatMap((labels) => bestByStream.get(labels)!);
+  return (
+    responses
+      .flatMap((response) => [...response])
+      .filter(([text]) => isVisible?.(streamCache.fromText(text).labels) ?? true)
+      // The merge result depends on the order of the streams, which must not vary with their owners.
+      .sort(([a], [b]) => compareText(a, b))
+      .flatMap(([, sums]) => sums)
+  );
 }
 
 /** A response message. Only ingesters set `labels`; pattern ingesters do not report per stream. */
-type Message = MessageOf<typeof PATTERNS> & {
-  readonly labels?: string;
-  readonly isShare?: boolean;
-};
+type Message = MessageOf<typeof PATTERNS> & { readonly labels?: string };
 
-async function readSums(messages: AsyncIterable<Message>, stepMs: number): Promise<IngesterSums> {
+async function readSums(messages: AsyncIterable<Message>, stepMs: number): Promise<SumsByStream> {
   const streams: SumsByStream = new Map();
-  let isShare = true;
-  for await (const message of messages) {
-    const { labels = "", series } = message;
-    isShare = message.isShare ?? true;
+  for await (const { labels = "", series } of messages) {
     for (const { pattern, level, samples } of series) {
       const sum: PatternSum = { pattern, level: level || "unknown", steps: new Map(), total: 0 };
       for (const { timestamp, value } of samples) {
@@ -173,5 +143,5 @@ async function readSums(messages: AsyncIterable<Message>, stepMs: number): Promi
       if (sum.total > 0) getOrInsert(streams, labels, () => []).push(sum);
     }
   }
-  return { streams, isShare };
+  return streams;
 }
