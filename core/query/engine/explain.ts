@@ -19,7 +19,7 @@ import { rowsWithin } from "../../storage/chunk/merge.ts";
 import { runPlan } from "./execute.ts";
 import { planWithinLimits } from "./limits/admission.ts";
 import { checkBytesRead, estimateScanSize, listScans } from "./limits/estimate.ts";
-import { listCorrections, lokiDifferences } from "./loki-differences.ts";
+import { lokiDifferences } from "./loki-differences.ts";
 import { LinePipeline } from "./operators/pipeline.ts";
 import type { LeafRun } from "./operators/range/leaf.ts";
 import { getDistributableStages } from "./plan/distribution.ts";
@@ -61,14 +61,12 @@ export async function explainQuery(
         `max_query_lookback (or max_look_back_period) hides lines older than ${printPromDuration(lookback)}`,
       ]
     : [];
-  const corrections = listCorrections(expr);
-  footnotes.push(...corrections.map((correction) => `corrected: ${correction}`), ...restrictions);
+  footnotes.push(...restrictions);
   const json = {
     plan: planToJson(plan),
     estimates,
     ...(isRangeCut && { restrictions }),
     ...(differences.length > 0 && { lokiDifferences: differences }),
-    ...(corrections.length > 0 && { corrections }),
   };
   if (!analyze) return { text: [planToText(plan, notes), ...footnotes].join("\n"), json };
 

@@ -33,18 +33,6 @@ export async function lokiDifferences(expr: Expr, pacer: Pacer): Promise<string[
   return [...notes];
 }
 
-/** Names the filters that agree with Loki, but meant something else in earlier releases. */
-export function listCorrections(expr: Expr): string[] {
-  const notes = collectLabelFilters(expr)
-    .flatMap(collectStringFilters)
-    .flatMap(({ matcher: { name, op }, emptyRegex }) =>
-      emptyRegex === undefined
-        ? []
-        : `| ${name}${op}${quote(emptyRegex)}: since 0.6.0 an empty regex matches every value, as in Loki; in a delete request it still means ${name}${op === "=~" ? "=" : "!="}""`,
-    );
-  return [...new Set(notes)];
-}
-
 function* regexFilters(expr: Expr): Generator<RegexFilter> {
   for (const stage of collectLogExprs(expr).flatMap(({ stages }) => stages)) {
     if (stage.kind !== "line-filter" || !stage.op.endsWith("~")) continue;
