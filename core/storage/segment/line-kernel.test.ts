@@ -131,11 +131,9 @@ test("keys in any order take two shapes, and each key reaches TypeScript once", 
     // Besides those two, there are "no shape" and that of the other format's lines.
     assert.equal(shapes.length, 4);
     assert.ok(!codes.includes(0));
-    // Release 0.5.0 reads these planes, and must not take an unordered shape for an ordered one.
-    assert.deepEqual(
-      joinPlanes(parts, 1, 1000),
-      codes.map((code) => (shapes[code]!.isUnordered ? 0 : code)),
-    );
+    // A reader that ignores `unorderedCodes` must not take an unordered shape for an ordered one.
+    assert.ok(shapes.some((shape) => shape?.isUnordered));
+    assert.throws(() => joinPlanes(parts, 1, 1000), /has 0 of 1000 values/);
   }
 });
 
@@ -151,7 +149,7 @@ test("a stream that makes up sets of keys leaves shapes for regular lines", () =
   assert.ok(!codes.includes(0, 3003));
 });
 
-test("an array that is copied from a segment of release 0.5.0 has an unknown value", async () => {
+test("an array that is copied from a segment without its column has an unknown value", async () => {
   const block = blockOf(toEntries(['{"a":[1]}']));
   const [first, second] = [new LineParser(), new LineParser()];
   first.parseRows(block, 0, 1);

@@ -68,7 +68,7 @@ interface StoredShapes {
   readonly shapes: readonly (readonly number[])[];
   /** The shapes whose rows have the fields in any order. */
   readonly unorderedCodes?: readonly number[];
-  /** Missing in older segments. */
+  /** An optional hint; see FORMAT.md. */
   readonly columnsWithEmptyValues?: readonly number[];
 }
 
@@ -169,7 +169,7 @@ export class ShapesBuilder<Shape extends AnyShape> {
     internField: (field: Shape["fields"][number]) => number,
   ): RowCopier {
     const valueCopiers = new Map<number, ValueCopier>();
-    // Up to release 0.5.0, an array had no column.
+    // In a stored segment, an array may lack a column.
     const getValueCopier = (sourceField: number, column: ColumnBuilder) =>
       getOrInsert(
         valueCopiers,
@@ -280,12 +280,10 @@ export class ShapesBuilder<Shape extends AnyShape> {
     const codes = this.#codes.view();
     const { unorderedCodes } = this.#table;
     if (unorderedCodes.length === 0) return [utf8(JSON.stringify(stored)), ...splitPlanes(codes)];
-    // Releases up to 0.5.0 take every shape as ordered. They read only the first planes, in which
-    // the other rows have no shape.
-    const unordered = new Set(unorderedCodes);
+    // The format reserves the first planes of such a section.
     return [
       utf8(JSON.stringify({ ...stored, unorderedCodes })),
-      ...splitPlanes(codes.map((code) => (unordered.has(code) ? NO_SHAPE_CODE : code))),
+      ...splitPlanes(new Int32Array(0)),
       ...splitPlanes(codes),
     ];
   }
