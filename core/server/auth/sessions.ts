@@ -26,10 +26,13 @@ export interface SessionSettings extends LoginClaimSettings {
 interface Session {
   readonly id: string;
   readonly name: string;
-  /** Only the groups that `auth.groups` defines, since a user may have hundreds of others. */
-  readonly groups: readonly string[];
-  /** The concatenated hashes of the groups, in place of names that would not fit in the cookie. */
+  /**
+   * The concatenated hashes of the groups, whose names might not fit in the cookie. Only those that
+   * `auth.groups` defines are kept, since a user may have hundreds of others.
+   */
   readonly groupHashes?: string;
+  /** Their names instead, in a session that the release before has started. */
+  readonly groups?: readonly string[];
   /** Some providers require it for a logout. It is omitted if it does not fit. */
   readonly idToken?: string | undefined;
 }
@@ -63,12 +66,15 @@ export class Sessions {
   async start(login: VerifiedLogin): Promise<{ cookie: string; warning: string | undefined }> {
     const { groupsClaim, groups, allowedDomains, durationMs } = this.#settings;
     const { claims, idToken } = login;
+    const memberships = groupsFromClaims(
+      selectTrusted(claims, this.#settings),
+      groupsClaim,
+      groups,
+    );
     const session: Session = {
       id: crypto.randomUUID(),
       name: this.getUserName(claims),
-      groups: groupsFromClaims(selectTrusted(claims, this.#settings), groupsClaim, groups).map(
-        ({ name }) => name,
-      ),
+      groupHashes: memberships.map(({ name }) => hashGroup(name)).join(""),
     };
     const forbid = (text: string) =>
       new BadRequest(`${quote(session.name)} ${text}`, { status: 403 });
@@ -86,13 +92,11 @@ export class Sessions {
       const reason = `the claim ${quote(groupsClaim)} lists no group of auth.groups; check auth.oidc.groups_claim and auth.oidc.scopes`;
       throw forbid(`has no permissions: ${warning ?? reason}`);
     }
-    // Names are preferred, because replicas of version 0.4 read only those.
-    const hashed = { ...session, groups: [], groupHashes: session.groups.map(hashGroup).join("") };
-    for (const candidate of [{ ...session, idToken }, { ...hashed, idToken }, session, hashed]) {
+    for (const candidate of [{ ...session, idToken }, session]) {
       const cookie = await this.#cookies.write<Session>(SESSION_COOKIE, candidate, durationMs);
       if (cookie.length <= MAX_HEADER_BYTES) return { cookie, warning };
     }
-    throw forbid(`is in ${session.groups.length} of auth.groups, which do not fit in a cookie`);
+    throw forbid(`is in ${memberships.length} of auth.groups, which do not fit in a cookie`);
   }
 
   /** Returns the credential of the request's session, if it has a valid one. */
