@@ -42,7 +42,7 @@ export async function fetchOutliers(
     const isUnsupported = error instanceof ResponseError && error.status === 404;
     const reason = error instanceof ResponseError ? error.body : (error as Error).message;
     addNote(
-      `field values were not compared: ${isUnsupported ? "that needs a lokits server of version 0.5 or later" : reason}`,
+      `field values were not compared: ${isUnsupported ? "that needs a lokits server" : reason}`,
     );
     return undefined;
   }

@@ -72,7 +72,7 @@ export async function inspectBucket(
     (tables.length > 0 &&
       !isCompacted &&
       !(await isWrittenByLokits({ objects, store: objects, prefix: indexPrefix })));
-  // Earlier releases wrote the default tables into any bucket, and their lines must stay visible.
+  // If lokits has written the default tables into this bucket, their lines must stay visible.
   const hasDefaultTables =
     indexPrefix === store.indexPrefix && tables.some((name) => tableNamed(NEW_SCHEMA, name));
   const usesDefault = tables.length === 0 || (!isForeign && hasDefaultTables);

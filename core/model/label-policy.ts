@@ -18,8 +18,8 @@ export type LabelPolicy = ReadonlyMap<Tenant, readonly Selector[]>;
 export const POLICY_HEADER = "X-Prom-Label-Policy";
 
 /**
- * The response header with which a server confirms that it applied the policy. Earlier releases
- * ignore the request header, so a proxy must discard a response that lacks the confirmation.
+ * The response header with which a server confirms that it applied the policy. Loki
+ * ignores the request header, so a proxy must discard a response that lacks the confirmation.
  */
 export const POLICY_APPLIED_HEADER = "X-Lokits-Label-Policy-Applied";
 
@@ -39,5 +39,5 @@ export function needsPolicyConfirmation(status: number): boolean {
 
 /** Returns the error message that replaces a response without the confirmation. */
 export function describeUnconfirmedPolicy(peer: string, status: number): string {
-  return `${peer} responded with status ${status} but did not confirm the label policy; label-based access needs lokits 0.4 or later there`;
+  return `${peer} responded with status ${status} but did not confirm the label policy; label-based access needs lokits there`;
 }

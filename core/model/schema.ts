@@ -23,8 +23,8 @@ export interface SchemaPeriod {
   /** The number of row shards in a BoltDB index; 16 by default. */
   readonly rowShards?: number;
   /**
-   * Set only for a BoltDB period. Earlier lokits releases could not write BoltDB, so they indexed
-   * lines that arrived late for such a period in separate TSDB tables. Those tables are named with
+   * Set only for a BoltDB period. A store may have separate TSDB tables with the
+   * lines that arrived late for such a period. Those tables are named with
    * `indexPrefix`, and use the settings of the TSDB period `home`.
    */
   readonly late?: { readonly indexPrefix: string; readonly home: SchemaPeriod };

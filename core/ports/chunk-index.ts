@@ -177,8 +177,8 @@ export interface JsonField<Key = string> {
   readonly path: readonly Key[];
   readonly type: "scalar" | "null" | "object" | "array";
   /**
-   * The column to pass to `RowGroup.field`, or -1. A scalar has one. So has an array since release
-   * 0.6.0, whose values are its bytes as they stand in the line.
+   * The column to pass to `RowGroup.field`, or -1. A scalar has one. An array may have one,
+   * whose values are its bytes as they stand in the line.
    */
   readonly column: number;
 }

@@ -52,10 +52,9 @@ async function cost(rawArgs: readonly string[]): Promise<number> {
   const get = (route: string, params = new URLSearchParams()) =>
     api.get(`/loki/api/v1/${route}`, params).catch((cause) => {
       if (!(cause instanceof ResponseError && cause.status === 404)) throw cause;
-      throw new Error(
-        "this needs a lokits server of version 0.5 or later; for Loki, read its bucket with --store",
-        { cause },
-      );
+      throw new Error("this needs a lokits server; for Loki, read its bucket with --store", {
+        cause,
+      });
     });
   // The queries are listed first, because the report would be one of them.
   const queries = readsBucket(flags)

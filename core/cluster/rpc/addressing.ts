@@ -9,7 +9,7 @@ import type { RingInstance } from "../../ports/ring.ts";
 import type { CallOptions, RpcHandlers, RpcPeer, ServerCallContext } from "../../ports/rpc.ts";
 import { toRpcFailure } from "./status.ts";
 
-/** Its value is `cluster/member`. Loki and releases before 0.6.0 neither send nor check it. */
+/** Its value is `cluster/member`. Loki neither sends nor checks it. */
 const ADDRESSEE_KEY = "x-lokits-to";
 /** The replication factor by which the caller counts its quorums. */
 export const REPLICATION_FACTOR_KEY = "x-lokits-replication-factor";

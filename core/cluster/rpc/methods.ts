@@ -90,10 +90,10 @@ export const QUERIER = {
   ),
 };
 
-/** A bidirectional stream. Loki's ingesters and those before 0.5.0 do not implement it. */
+/** A bidirectional stream. Loki's ingesters do not implement it. */
 export const SNAPSHOT = method("/lokits.Ingester/Read", SNAPSHOT_REQUEST, SNAPSHOT_RESPONSE);
 
-/** A bidirectional stream between queriers since 0.5.0. */
+/** A bidirectional stream between queriers. */
 export const SHARE = method("/lokits.Querier/Aggregate", SHARE_REQUEST, SHARE_RESPONSE);
 
 const indexService = "/indexgatewaypb.IndexGateway";
@@ -195,7 +195,7 @@ export const INGESTER_PATTERNS = method(
 /** Lists the tenants that an ingester has received lines for. Loki's ingesters do not implement it. */
 export const INGESTER_TENANTS = method("/lokits.Ingester/Tenants", EMPTY, logs.LABEL_RESPONSE);
 
-/** Calls between ingesters. Loki's and those before 0.5.0 do not implement them. */
+/** Calls between ingesters. Loki's do not implement them. */
 export const REPLICA = {
   join: method("/lokits.Ingester/Join", JOIN_REQUEST, JOIN_RESPONSE),
   retire: method("/lokits.Ingester/Retire", RETIRE_REQUEST, EMPTY),

@@ -24,9 +24,9 @@ export const REPLICA_STATUS = message({
   isIncomplete: [3, bool],
   /** The ingesters that may hold unflushed lines, including any that are not in the ring. */
   roster: [4, repeated(MEMBER)],
-  /** The lowest replication factor of any unflushed lines that it knows of; 0 before 0.6.0. */
+  /** The lowest replication factor of any unflushed lines that it knows of. */
   lowestFactor: [5, uint],
-  /** Where it indexes the lines that it flushes; empty before 0.6.0. */
+  /** Where it indexes the lines that it flushes. */
   indexes: [6, repeated(INDEX_PERIOD)],
   /** The warning that its store is not the recorded one, if so. */
   storeMismatch: [7, string],
@@ -102,7 +102,7 @@ const STORED_CHUNK = message({
   b: [10, uint],
   /** The time since it was indexed. */
   ageMs: [11, uint],
-  /** Where it is indexed. Release 0.5.0 does not say. */
+  /** Where it is indexed. */
   index: [12, repeated(string)],
 });
 

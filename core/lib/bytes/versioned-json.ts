@@ -4,7 +4,7 @@
  *
  *     {"version":1,"holder":"a","atMs":1795418131500,"endMs":0,"crc32c":"5f3a09c1"}
  *
- * The first release neither writes nor reads these two fields. A record without a version is
+ * Stored format 1 lacks these two fields. A record without a version is
  * version 1, and without a checksum only its shape can be validated.
  */
 import { Corrupt } from "../../model/errors.ts";

@@ -11,7 +11,7 @@ import type { DigestWindows, IndexStats, StatsRequest } from "../../ports/query-
 import { floorTo } from "../engine/plan/steps.ts";
 import { API, type QuerierApi, type RequestContext } from "./querier-api.ts";
 
-/** Stands for the digests of Loki's queriers and of those before 0.5.0, which report none. */
+/** Stands for the digests of Loki's queriers, which report none. */
 export const UNVALIDATED = "unvalidated";
 
 /** Streams that a result reads, from its start plus `startOffset` to its end plus `endOffset`. */

@@ -37,7 +37,7 @@ export interface CompleteReadsDeps extends Network {
   readonly expireListings: () => void;
 }
 
-/** By ingester ID. Loki's ingesters and those before 0.5.0 respond without a status. */
+/** By ingester ID. Loki's ingesters respond without a status. */
 type Statuses = ReadonlyMap<string, ReplicaStatus | undefined>;
 
 /** The ways in which one read calls the ingesters. */

@@ -63,7 +63,7 @@ export interface SavedGroup {
 
 interface SavedRule {
   readonly identity: string;
-  /** The streams behind the alerts. Releases before 0.6.0 did not save them. */
+  /** The streams behind the alerts. A stored group may lack them. */
   readonly selectors?: readonly Selector[] | undefined;
   readonly alerts: readonly Alert[];
 }

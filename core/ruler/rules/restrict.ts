@@ -1,6 +1,6 @@
 /**
  * Limits rules to the streams that a team may read. The team's matchers become part of the stored
- * expression, so that they hold on every ruler, including Loki's and those of earlier releases.
+ * expression, so that they hold on every ruler, including Loki's.
  */
 import { quote } from "../../lib/go/quote.ts";
 import { isCoveredBy } from "../../lib/labels/label-policy.ts";

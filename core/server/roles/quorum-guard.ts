@@ -74,7 +74,7 @@ export class QuorumGuard {
           // Of several that are waiting, the one with the lowest ID leaves last.
           return { ...state, remains: state.needsQuorum || (state.isWaiting && id < selfId) };
         } catch (err) {
-          // Loki and earlier releases do not implement the call, but they do serve.
+          // Loki does not implement the call, but it does serve.
           return { needsQuorum: false, remains: isUnimplemented(err) };
         }
       }),

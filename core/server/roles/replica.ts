@@ -498,7 +498,7 @@ export class Replica {
     );
   }
 
-  /** Resolves to undefined if the member runs Loki or an earlier release. */
+  /** Resolves to undefined if the member runs Loki. */
   async #call<Req, Res>(
     { id, address }: RingIdentity,
     method: Method<unknown, Req, Res, unknown>,

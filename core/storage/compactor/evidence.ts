@@ -253,7 +253,7 @@ export class Evidence {
       const own = this.#compile(reason.requests, mark, labels);
       if (own && !(await lines.some((block) => own.apply(block).rows > 0))) return "obsolete";
     }
-    // Earlier releases did not say whose mark it is, and our retention does not govern another index.
+    // A mark without a reason may be another index's, which our retention does not govern.
     const mayBeForeign = reason.kind === "unknown" && (await this.findForeignIndex()) !== undefined;
     const cutoffMs = mayBeForeign ? -Infinity : await this.#findCutoffMs(mark, labels);
     if (mark.throughMs < cutoffMs) return "obsolete";

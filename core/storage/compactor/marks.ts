@@ -4,7 +4,7 @@
  * drops it, and a new chunk is marked before its upload, so a compactor crash never leaks a chunk.
  *
  * A mark file is text: the header `lokits-marks <version> <count> <CRC32C of the body>`, one chunk
- * key per line, and the reasons as JSON. No newline follows the JSON, so earlier releases skip it.
+ * key per line, and the reasons as JSON. No newline follows the JSON.
  */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";

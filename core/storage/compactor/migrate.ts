@@ -82,7 +82,7 @@ export interface MigrateCounts {
   damaged: number;
 }
 
-/** A checkpoint from which a run can resume. Earlier releases wrote only `done` and some counts. */
+/** A checkpoint from which a run can resume. */
 export interface MigrateState {
   /** The completed units of work, as `<table>/<tenant>` in the source bucket. */
   readonly done: readonly string[];

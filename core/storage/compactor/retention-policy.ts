@@ -285,7 +285,7 @@ export async function readPolicyInForce(
 interface AppliedPolicy {
   /** The rules of tenants that had data or overrides. */
   readonly tenants: ReadonlyMap<Tenant, RetentionRules>;
-  /** The rules of all other tenants. Earlier releases did not record them. */
+  /** The rules of all other tenants. A stored policy may lack them. */
   readonly defaults: RetentionRules | undefined;
   /** `retention_size`, bytes; 0 for none. */
   readonly sizeBytes: number;

@@ -5,7 +5,7 @@
  * The bucket may be in use. Ingesters upload a chunk before its index, so a recent unindexed chunk
  * is only counted. A compactor replaces index files, so missing chunks are checked against the
  * index again. Unindexed chunks from before the first schema period are orphans at any age, because
- * the earlier releases that wrote them never indexed them.
+ * no ingester will index them.
  */
 import { compareText } from "../../lib/bytes/text.ts";
 import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";

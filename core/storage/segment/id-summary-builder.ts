@@ -115,7 +115,7 @@ export class IdSummaryBuilder {
     return chunks;
   }
 
-  /** Writes a segment without chunks, which is all that earlier releases see in it. */
+  /** Writes a segment without chunks, which is the stored form of a summary. */
   async #write(
     sections: SectionWriter,
     entries: Pick<Footer["directory"], "summary">,

@@ -91,7 +91,7 @@ export class Segment {
     return this.footer.directory.ids.isMergeable === true;
   }
 
-  /** A search of all row groups at once. Segments of earlier releases have none. */
+  /** A search of all row groups at once. Only a mergeable segment has one. */
   get groupSearch(): GroupSearch | undefined {
     if (!this.isMergeable) return undefined;
     this.#groupSearch ??= new GroupSearch(

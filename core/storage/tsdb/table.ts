@@ -45,8 +45,8 @@ export function tablesFor(schema: Schema, fromMs: number, throughMs: number): Ta
 /**
  * Looks up a table by name. Returns undefined if it belongs to no period of the schema.
  *
- * A BoltDB period may have a second set of tables, such as `index_late_19100`. Earlier releases
- * could not write BoltDB, and indexed lines that arrived late for that period there. These tables
+ * A BoltDB period may have a second set of tables, such as `index_late_19100`. They are only
+ * read, and index lines that arrived late for that period. These tables
  * use the format and store of a TSDB period, `late.home`.
  */
 export function tableNamed(schema: Schema, name: string): Table | undefined {

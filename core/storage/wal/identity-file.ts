@@ -1,6 +1,6 @@
 /**
  * Records what a WAL directory belongs to and what it should hold, for the next start to compare with
- * what it finds. What is not recorded, as by Loki and earlier releases, is taken as found.
+ * what it finds. What is not recorded, as by Loki, is taken as found.
  */
 
 import { decodeVersionedJson, encodeVersionedJson } from "../../lib/bytes/versioned-json.ts";

@@ -47,7 +47,7 @@ export interface StoredPlan {
   readonly cluster: boolean;
   /** Whether to also measure the latency of `/ready` under load. */
   readonly ready: boolean;
-  /** Whether to time the counting routes. Peers lack them, and 0.3.0 rejects a count this large. */
+  /** Whether to time the counting routes, which peers lack. */
   readonly counts?: boolean;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Makes a peer's calls on a pool of lasting streams (see frames.ts). Loki's members and those before
- * 0.5.0 have none, so plain calls are made until a probe has found that the peer does.
+ * Makes a peer's calls on a pool of lasting streams (see frames.ts). Loki's members
+ * have none, so plain calls are made until a probe has found that the peer does.
  */
 import { deferred } from "../../../lib/concurrency/deferred.ts";
 import { waitAtMost } from "../../../lib/concurrency/timeout.ts";

@@ -40,7 +40,7 @@ export function findUnsupportedPeriods(schema: Schema): readonly UnsupportedPeri
  * period. It then goes to the next TSDB period's store, in separate `late_` tables, because Loki
  * would fail on a TSDB file in an old table.
  *
- * Earlier releases did the same for boltdb-shipper periods. Such a period gets a `late` field so
+ * A store may have such tables for boltdb-shipper periods too. Such a period gets a `late` field so
  * that those tables are still read; `late.home` is the period whose store holds them.
  */
 export function schemaForWrites(schema: Schema): Schema {

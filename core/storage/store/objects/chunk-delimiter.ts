@@ -1,6 +1,6 @@
 /**
  * Applies a bucket's prefix and `chunk_delimiter`. Objects are written under Loki's names, in which
- * the delimiter replaces the colons. Earlier releases kept the colons if a prefix was configured,
+ * the delimiter replaces the colons. Up to stored format 3, names below a prefix kept the colons,
  * so reads, listings and deletes also cover those "legacy" names.
  */
 

@@ -8,7 +8,7 @@
  * its footer with one request.
  *
  * The objects of an ID summary are segments without chunks. Their first end is after their last, so
- * that no release looks for a chunk in them.
+ * that no query looks for a chunk in them.
  */
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
 import { DAY_MS } from "../../../model/schema.ts";

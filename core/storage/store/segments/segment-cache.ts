@@ -2,9 +2,7 @@
  * Keeps the ranges that queries read from the index segments of a remote bucket on the local disk.
  *
  * Each range is a file of pages, each followed by a checksum that also covers its position. Its name
- * is `segments/<tenant>/<day>_<segment>_<offset>_<size>.tsdb.<the segment's checksum>`. That is the
- * form of a cached index file whose table is gone, so an earlier release deletes it instead of
- * keeping words that were since deleted.
+ * is `segments/<tenant>/<day>_<segment>_<offset>_<size>.tsdb.<the segment's checksum>`.
  */
 import { toDataView } from "../../../lib/bytes/copy.ts";
 import { crc32c } from "../../../lib/bytes/crc32c.ts";
