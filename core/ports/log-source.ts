@@ -2,7 +2,7 @@
  * The read interface of every source of log lines: ingesters, the store, remote members and files.
  * A source returns spans, which are sections of a stream (usually chunks) whose time bounds are
  * known before their bytes are fetched. A reader can therefore sort them, prefetch and stop early.
- * core/query/engine/scan/ordered-scan.ts orders and deduplicates their blocks.
+ * core/query/engine/spans/ordered-scan.ts orders and deduplicates their blocks.
  */
 import type { Block, StreamId } from "../model/block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";

@@ -7,7 +7,8 @@ import { dirname, join, relative, resolve } from "node:path";
 
 /**
  * The layers within each folder, from low to high. In "a < b c", both b and c may import a, but
- * they may not import each other. Folders joined by "+" are one layer, and may.
+ * they may not import each other. Folders joined by "+" are one layer, and may. "*.ts" stands for
+ * the files that are not named.
  */
 const ORDER: Readonly<Record<string, string>> = {
   "": "core < adapters < cmd < fixtures scripts",
@@ -20,6 +21,8 @@ const ORDER: Readonly<Record<string, string>> = {
   "core/cluster": "rpc < memberlist < ring",
   "core/ingest": "codec ingester < distributor < inbox",
   "core/query": "engine < frontend < scheduler remote",
+  "core/query/engine":
+    "cursor.ts multi-tenant.ts plan < limits runtime < operators < files spans < exchange < scan < lines < analysis+metadata+*.ts",
   "core/server": "auth telemetry < http < routes grpc settings lifecycle < roles",
   cmd: "platform < terminal ui < stores client < server < agent edge query < cli library",
   "cmd/ui": "styles < text+state < view+lazy < main.tsx build.ts",
@@ -86,8 +89,11 @@ function checkOrder(from: string, to: string): string | undefined {
   const depth = source.findIndex((name, index) => name !== target[index]);
   const groups = ORDER[source.slice(0, depth).join("/")]?.split(" < ");
   if (groups === undefined) return undefined;
-  const rank = (path: string[]) =>
-    groups.findIndex((group) => group.split(/[ +]/).includes(path[depth]!));
+  const find = (name: string) => groups.findIndex((group) => group.split(/[ +]/).includes(name));
+  const rank = (path: string[]) => {
+    const name = path[depth]!;
+    return find(name) < 0 && name.endsWith(".ts") ? find("*.ts") : find(name);
+  };
   const unlisted = [source, target].find((path) => rank(path) < 0);
   if (unlisted !== undefined) return `${unlisted[depth]} has no layer; add it to ORDER`;
   if (rank(target) === rank(source) && groups[rank(source)]!.includes("+")) return undefined;

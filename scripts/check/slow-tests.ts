@@ -170,7 +170,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "core/query/engine/limits/admission.test.ts",
   "core/query/engine/metadata-values.test.ts",
   "core/query/engine/operators/columns/columns.test.ts",
-  "core/query/engine/operators/log-query.test.ts",
+  "core/query/engine/lines/log-query.test.ts",
   "core/query/engine/operators/text/block-pipeline.test.ts",
   "core/query/engine/plan/equivalent-queries.test.ts",
   "core/query/engine/real-shapes.test.ts",

@@ -19,10 +19,10 @@ import { SINGLE_TENANT } from "../../../core/model/tenant.ts";
 import type { InstantRequest, RangeRequest } from "../../../core/ports/query-service.ts";
 import type { TextResult } from "../../../core/query/engine/exchange/tasks.ts";
 import { selectFiles } from "../../../core/query/engine/files/file-reader.ts";
-import { createFileScanner } from "../../../core/query/engine/files/file-scanner.ts";
 import { createFileSource } from "../../../core/query/engine/files/file-source.ts";
 import { readsRecords } from "../../../core/query/engine/files/record-selector.ts";
 import { Querier } from "../../../core/query/engine/querier.ts";
+import { createFileScanner } from "../../../core/query/engine/scan/file-scanner.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
 import {

@@ -18,8 +18,9 @@ import {
   SECOND,
 } from "../../server/routes/testing/storage-layouts.ts";
 import { Random } from "../../sim/random.ts";
-import { groupIntoScanRanges, partitionSpans } from "./exchange/partition.ts";
+import { partitionSpans } from "./exchange/partition.ts";
 import type { Querier } from "./querier.ts";
+import { groupIntoScanRanges } from "./spans/scan-ranges.ts";
 
 const labels = createLabels({ app: "x" });
 /** Tiny chunks that are all flushed and have index segments. */

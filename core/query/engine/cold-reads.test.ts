@@ -26,7 +26,7 @@ import { MemoryObjectStore } from "../../sim/store.ts";
 import { Bucket } from "../../storage/store/bucket.ts";
 import { Querier } from "./querier.ts";
 import { toPushedStream } from "./scan/memory-scanner.ts";
-import { type FetchBounds, Prefetcher } from "./scan/prefetch.ts";
+import { type FetchBounds, Prefetcher } from "./spans/prefetch.ts";
 import { createStoredSpan } from "./testing/stored-span.ts";
 
 const PERIOD = { fromMs: 0, schema: "v13", store: "tsdb", objectStore: "s3" } as const;

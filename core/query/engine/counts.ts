@@ -25,7 +25,7 @@ import type {
 } from "../../ports/counts.ts";
 import type { QueryRequest, QueryService, Warn } from "../../ports/query-service.ts";
 import { runPlan } from "./execute.ts";
-import { byFrequency, FieldTally, LevelTally } from "./operators/counts/tallies.ts";
+import { byFrequency, FieldTally, LevelTally } from "./operators/tallies.ts";
 import {
   type CountQuery,
   type FieldCountsPlan,
@@ -38,7 +38,7 @@ import type { QueryParams } from "./plan/params.ts";
 import { makePlan } from "./plan/plan.ts";
 import { lastStep } from "./plan/steps.ts";
 import { createBudget } from "./runtime/budget.ts";
-import type { QueryContext } from "./runtime/context.ts";
+import type { QueryContext } from "./scan/query-context.ts";
 
 export interface CountContext {
   readonly service: QueryService;

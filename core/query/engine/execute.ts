@@ -4,10 +4,10 @@ import { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { Limits } from "../../model/limits.ts";
 import type { QueryResult } from "../../model/result.ts";
 import type { LineEntry } from "../../ports/query-service.ts";
+import { groupLines } from "./lines/group-by-stream.ts";
+import { LogQuery } from "./lines/log-query.ts";
+import { collectLines } from "./lines/ordered-rows.ts";
 import { createRankedSeries } from "./operators/columns/top-values.ts";
-import { groupLines } from "./operators/group-by-stream.ts";
-import { LogQuery } from "./operators/log-query.ts";
-import { collectLines } from "./operators/ordered-rows.ts";
 import { createLeafRuns } from "./operators/partial-aggregate.ts";
 import { attachSeriesLimit } from "./operators/range/series-limit.ts";
 import { buildMetricResult } from "./operators/vector/result.ts";
@@ -17,7 +17,7 @@ import { addToCount, withRanking } from "./plan/ranking.ts";
 import { addPaneGrids } from "./plan/reusable-panes.ts";
 import { rangeCrossesSplits } from "./plan/time-splits.ts";
 import { createBudget } from "./runtime/budget.ts";
-import type { QueryContext } from "./runtime/context.ts";
+import type { QueryContext } from "./scan/query-context.ts";
 
 /**
  * Runs a plan to completion. Rejects with BadRequest, LimitExceeded, a data source's error, or the

@@ -26,7 +26,9 @@ import { getDistributableStages } from "./plan/distribution.ts";
 import type { MetricScan } from "./plan/physical.ts";
 import type { LogPlan, Plan } from "./plan/plan.ts";
 import { planToJson, planToText } from "./plan/print.ts";
-import type { QueryContext, ScanContext, Scanner, ScanRequest } from "./runtime/context.ts";
+import type { ScanContext } from "./runtime/context.ts";
+import type { QueryContext, Scanner } from "./scan/query-context.ts";
+import type { ScanRequest } from "./spans/scan-request.ts";
 import type { ValidatedQuery } from "./validate-query.ts";
 
 /**

@@ -53,12 +53,12 @@ import {
 } from "./limits/admission.ts";
 import { checkBytesRead, listScans } from "./limits/estimate.ts";
 import { TimeLimit } from "./limits/time-limit.ts";
+import { readLineContext } from "./lines/line-context.ts";
+import { checkCursor, LogQuery } from "./lines/log-query.ts";
+import { checkContextSize } from "./lines/match-context.ts";
+import { estimateBatchMemory } from "./lines/ordered-rows.ts";
+import { scanCounts } from "./lines/scan-counts.ts";
 import { createMetadataQueries, type MetadataQueries } from "./metadata/queries.ts";
-import { scanCounts } from "./operators/counts/scan-counts.ts";
-import { readLineContext } from "./operators/line-context.ts";
-import { checkCursor, LogQuery } from "./operators/log-query.ts";
-import { checkContextSize } from "./operators/match-context.ts";
-import { estimateBatchMemory } from "./operators/ordered-rows.ts";
 import { planCount } from "./plan/counts.ts";
 import type { QueryParams } from "./plan/params.ts";
 import { logPlan } from "./plan/plan.ts";
@@ -66,7 +66,7 @@ import { dropUnreachedWarnings, isTimeOrdered, selectReachedWarnings } from "./r
 import { collectPage, collectWithContext, runWithStats } from "./response.ts";
 import { restrictSource, restrictTail } from "./restricted-source.ts";
 import { createBudget } from "./runtime/budget.ts";
-import type { QueryContext } from "./runtime/context.ts";
+import type { QueryContext } from "./scan/query-context.ts";
 import { createQueryScope, type Scope, type ScopeDeps } from "./scope.ts";
 import { type SubscribeToTail, tail } from "./tail.ts";
 import { createEmptyResult, type ValidatedQuery, validateQuery } from "./validate-query.ts";

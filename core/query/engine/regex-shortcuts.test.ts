@@ -30,9 +30,9 @@ import { CompiledQuery } from "../../storage/deletes/compiled-query.ts";
 import { hasRow } from "../../storage/segment/row-set.ts";
 import { access, indexChunks, toEntries } from "../../storage/segment/testing/segments.ts";
 import { compilePrefilter } from "./files/prefilter.ts";
+import { matchRows } from "./operators/columns/match-rows.ts";
 import { planLogScan } from "./plan/physical.ts";
 import { and, labelPredicates, linePredicate, requiredLiterals } from "./plan/predicate.ts";
-import { matchRows } from "./scan/match-rows.ts";
 
 const SEED = 1;
 

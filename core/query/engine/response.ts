@@ -5,8 +5,8 @@ import type { QueryResult } from "../../model/result.ts";
 import { newScanStats, type ScanStats } from "../../model/stats.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Direction, LinesOutput, QueryOutput } from "../../ports/query-service.ts";
-import { groupLines } from "./operators/group-by-stream.ts";
-import { collectLines } from "./operators/ordered-rows.ts";
+import { groupLines } from "./lines/group-by-stream.ts";
+import { collectLines } from "./lines/ordered-rows.ts";
 
 /**
  * Times `run`, and returns its result with the statistics and warnings that it recorded in `scan`.

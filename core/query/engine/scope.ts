@@ -12,10 +12,10 @@ import { inShards } from "../../storage/store/index/shard.ts";
 import { joinSources } from "../../storage/store/merged-source.ts";
 import type { PeerQueriers } from "./exchange/spread.ts";
 import { mergeTenantLimits, TenantSource } from "./multi-tenant.ts";
-import type { Scanner } from "./runtime/context.ts";
 import type { PassPlans } from "./runtime/pass-plans.ts";
 import type { QueryMemory } from "./runtime/query-memory.ts";
 import type { PartialResultRegion } from "./scan/partial-results.ts";
+import type { Scanner } from "./scan/query-context.ts";
 import { type ScannerOptions, SourceScanner } from "./scan/scanner.ts";
 
 export interface Scope {

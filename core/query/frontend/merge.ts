@@ -15,9 +15,9 @@ import {
 } from "../../model/result.ts";
 import { addStats, newScanStats } from "../../model/stats.ts";
 import type { LineEntry, QueryOutput, QueryStats } from "../../ports/query-service.ts";
-import { applyGlobalStages } from "../engine/operators/global-stages.ts";
-import type { SortedBatch } from "../engine/operators/merge.ts";
-import { mergeRuns } from "../engine/operators/merge.ts";
+import { applyGlobalStages } from "../engine/lines/global-stages.ts";
+import type { SortedBatch } from "../engine/lines/merge.ts";
+import { mergeRuns } from "../engine/lines/merge.ts";
 import type { LogPlan } from "../engine/plan/plan.ts";
 
 /** The lines of log responses in query order, up to the limit. */

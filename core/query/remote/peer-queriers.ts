@@ -25,12 +25,12 @@ import { newScanStats } from "../../model/stats.ts";
 import type { Ring, RingIdentity } from "../../ports/ring.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
 import type { Buckets } from "../../storage/store/objects/buckets.ts";
-import { aggregateWindows, type PushdownOptions } from "../engine/exchange/pushdown-server.ts";
 import type { PeerQueriers, Share, ShareItem } from "../engine/exchange/spread.ts";
 import { decodeFragment, MAX_PARTIAL_RESULT_BYTES, PLAN_VERSION } from "../engine/plan/message.ts";
 import { planMetricScan } from "../engine/plan/physical.ts";
 import type { QueryMemory } from "../engine/runtime/query-memory.ts";
 import type { PartialResultRegion } from "../engine/scan/partial-results.ts";
+import { aggregateWindows, type PushdownOptions } from "../engine/scan/pushdown-server.ts";
 import { StreamCache } from "./stream-cache.ts";
 
 /** How long a querier that has failed or been late is left out. */

@@ -9,7 +9,7 @@ import { BadRequest } from "../../model/errors.ts";
 import type { CountKind } from "../../ports/counts.ts";
 import { runCount } from "../../query/engine/counts.ts";
 import { mergeTenantLimits } from "../../query/engine/multi-tenant.ts";
-import { MAX_COUNTED_FIELDS } from "../../query/engine/operators/counts/tallies.ts";
+import { MAX_COUNTED_FIELDS } from "../../query/engine/operators/tallies.ts";
 import { parseBounds, parseLimit, parseLinesRequest } from "../http/params.ts";
 import type { QueryTracker } from "../http/query-tracker.ts";
 import { parseReadRequest, type ReadRequest, type ReadRouteDeps } from "../http/read-request.ts";

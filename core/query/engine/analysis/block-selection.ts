@@ -9,7 +9,7 @@ import type { StreamBlock, StreamId } from "../../../model/block.ts";
 import { getOrInsert, groupBy } from "../../../model/maps.ts";
 import { msToNs } from "../../../model/time.ts";
 import { deriveStoredSpan, type Span, type StoredSpan } from "../../../ports/log-source.ts";
-import type { ListedSpan } from "../runtime/context.ts";
+import type { ListedSpan } from "../spans/scan-request.ts";
 
 const SHARED_NS = msToNs(2);
 /** No sample reads more than about this many lines for each one that it takes. */

@@ -9,7 +9,7 @@ import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import { msToNs } from "../../../model/time.ts";
 import type { BlockHandle } from "../../../ports/log-source.ts";
-import type { Scanner } from "../runtime/context.ts";
+import type { Scanner } from "../scan/query-context.ts";
 import { createStoppedClock } from "../testing/evaluate.ts";
 import { createStoredSpan } from "../testing/stored-span.ts";
 import { sampleLines } from "./sample-lines.ts";

@@ -23,12 +23,13 @@ import type { Label } from "../../../model/labels.ts";
 import { msToNs, nsToMs } from "../../../model/time.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { pickRows } from "../../../storage/chunk/sort.ts";
+import { groupingForLabels } from "../lines/unordered-rows.ts";
 import { LinePipeline } from "../operators/pipeline.ts";
-import { groupingForLabels } from "../operators/unordered-rows.ts";
 import type { QueryParams } from "../plan/params.ts";
 import { planLogScan } from "../plan/physical.ts";
 import { logPlan } from "../plan/plan.ts";
-import type { ListedSpan, QueryContext } from "../runtime/context.ts";
+import type { QueryContext } from "../scan/query-context.ts";
+import type { ListedSpan } from "../spans/scan-request.ts";
 import { BlockSelection, MAX_STRIDE } from "./block-selection.ts";
 import { type BlockTraces, withTraces } from "./block-traces.ts";
 

@@ -8,7 +8,7 @@ import { openSpan, readBlockOrWarn } from "../../../storage/store/open-span.ts";
 import type { ExtractedColumns } from "../operators/text/extracted-columns.ts";
 import { Extractor, type Lines } from "../operators/text/extractor.ts";
 import type { ScanContext } from "../runtime/context.ts";
-import { BlockDecoder } from "../scan/block-decoder.ts";
+import { BlockDecoder } from "../spans/block-decoder.ts";
 import type { ExtractResult, ExtractTask } from "./tasks.ts";
 
 /** Blocks are collected up to this size, since each pass of the kernels has a fixed cost. */

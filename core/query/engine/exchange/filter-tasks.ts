@@ -14,8 +14,8 @@ import {
 } from "../../../ports/log-source.ts";
 import { toBlockHandle } from "../../../storage/store/open-span.ts";
 import type { ScanContext } from "../runtime/context.ts";
-import type { StreamSpan } from "../scan/ordered-scan.ts";
-import { estimateLineBytes } from "../scan/scan-order.ts";
+import type { StreamSpan } from "../spans/ordered-scan.ts";
+import { estimateLineBytes } from "../spans/scan-order.ts";
 import {
   type FilterResult,
   type FilterTask,

@@ -28,8 +28,8 @@ import {
   type OrderedSpan,
   type ScanBounds,
   widenToWholeMs,
-} from "../scan/scan-order.ts";
-import type { SpansInOrder } from "./partition.ts";
+} from "../spans/scan-order.ts";
+import type { SpansInOrder } from "../spans/scan-ranges.ts";
 
 /** Collects the windows that each ingester will aggregate for one scan. */
 export class Pushdown {

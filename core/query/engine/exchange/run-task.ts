@@ -18,21 +18,20 @@ import { copyRows } from "../../../storage/chunk/sort.ts";
 import { DeleteFilter } from "../../../storage/deletes/filter.ts";
 import { SpanDeleteFilter } from "../../../storage/deletes/filtered-source.ts";
 import { openSpan, readBlockOrWarn } from "../../../storage/store/open-span.ts";
-import { runTextTask } from "../files/file-scanner.ts";
 import { aggregateBlocks, type PartialResult } from "../operators/partial-aggregate.ts";
 import { LinePipeline } from "../operators/pipeline.ts";
 import { createBudget } from "../runtime/budget.ts";
 import type { ScanContext } from "../runtime/context.ts";
-import { BlockDecoder } from "../scan/block-decoder.ts";
-import { readInOrder } from "../scan/ordered-scan.ts";
+import { BlockDecoder } from "../spans/block-decoder.ts";
+import { readInOrder } from "../spans/ordered-scan.ts";
 import {
   clipBlock,
   hasOverlappingBlocks,
   listSpans,
   overlapsWindow,
   type ScanWindow,
-} from "../scan/scan-order.ts";
-import { createMetadataNeedTest } from "../scan/unused-metadata.ts";
+} from "../spans/scan-order.ts";
+import { createMetadataNeedTest } from "../spans/unused-metadata.ts";
 import { runExtractTask } from "./extract-task.ts";
 import {
   type FilterResult,
@@ -45,6 +44,7 @@ import {
   type TaskStream,
   type TaskWorkers,
 } from "./tasks.ts";
+import { runTextTask } from "./text-task.ts";
 
 /** What a task needs from its thread. */
 export interface TaskDeps extends Pick<ScanContext, "search" | "clock"> {

@@ -21,8 +21,8 @@ import type { PartialResult } from "../operators/partial-aggregate.ts";
 import { encodeMessage } from "../plan/message.ts";
 import type { MetricFragment } from "../plan/physical.ts";
 import type { ScanContext } from "../runtime/context.ts";
-import type { OrderedSpan, ScanBounds } from "../scan/scan-order.ts";
-import type { SpansInOrder } from "./partition.ts";
+import type { OrderedSpan, ScanBounds } from "../spans/scan-order.ts";
+import type { SpansInOrder } from "../spans/scan-ranges.ts";
 import { decodeResult } from "./pushdown.ts";
 
 /** Chunks of a stream, and the inclusive time range of them that is to be aggregated. */

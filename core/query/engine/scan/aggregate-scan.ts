@@ -19,12 +19,7 @@ import type { StreamId } from "../../../model/block.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import type { StreamSpans } from "../../../ports/log-source.ts";
-import {
-  createTaskFetcher,
-  type Partition,
-  partitionSpans,
-  type SpansInOrder,
-} from "../exchange/partition.ts";
+import { createTaskFetcher, type Partition, partitionSpans } from "../exchange/partition.ts";
 import { Pushdown } from "../exchange/pushdown.ts";
 import { type PeerQueriers, Spread } from "../exchange/spread.ts";
 import { type MetricTask, TASK_BYTES, type TaskWorkers } from "../exchange/tasks.ts";
@@ -39,14 +34,8 @@ import type { MetricScan } from "../plan/physical.ts";
 import { withoutRanking } from "../plan/ranking.ts";
 import { createBudget } from "../runtime/budget.ts";
 import type { ScanContext } from "../runtime/context.ts";
-import { splitOffDirectRuns } from "./direct-runs.ts";
-import { isIndexFailure } from "./index-failure.ts";
-import { IndexScan, locateChunks } from "./index-scan.ts";
-import { aggregateLargePartition } from "./large-partition.ts";
-import { aggregateWithCache, type PartialResultCache } from "./partial-results.ts";
-import { taskInputBytes } from "./prefetch.ts";
-import { dropDuplicates, findLikelyReplicas } from "./replicas.ts";
-import type { ScanTarget, SourceSpan } from "./scan-order.ts";
+import { taskInputBytes } from "../spans/prefetch.ts";
+import type { ScanTarget, SourceSpan } from "../spans/scan-order.ts";
 import {
   areDisjoint,
   byLow,
@@ -54,7 +43,14 @@ import {
   listParts,
   type OrderedSpan,
   widenToWholeMs,
-} from "./scan-order.ts";
+} from "../spans/scan-order.ts";
+import type { SpansInOrder } from "../spans/scan-ranges.ts";
+import { splitOffDirectRuns } from "./direct-runs.ts";
+import { isIndexFailure } from "./index-failure.ts";
+import { IndexScan, locateChunks } from "./index-scan.ts";
+import { aggregateLargePartition } from "./large-partition.ts";
+import { aggregateWithCache, type PartialResultCache } from "./partial-results.ts";
+import { dropDuplicates, findLikelyReplicas } from "./replicas.ts";
 
 export interface AggregateOptions {
   readonly workers: TaskWorkers;

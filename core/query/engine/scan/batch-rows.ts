@@ -21,7 +21,7 @@ import type {
 } from "../../../ports/chunk-index.ts";
 import { hasRow, listRows } from "../../../storage/segment/row-set.ts";
 import type { BatchResult, ColumnBatch } from "../operators/columns/column-pipeline.ts";
-import type { OrderedSpan, ScanBounds, ScanTarget } from "./scan-order.ts";
+import type { OrderedSpan, ScanBounds, ScanTarget } from "../spans/scan-order.ts";
 
 /**
  * Runs of one row group. `runs[i]` is a range of consecutive rows from the chunk of `targets[i]`.

@@ -11,7 +11,7 @@
 import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
 import { msToNs, nsToMsCeil, startOfMs } from "../../../model/time.ts";
 import type { ChunkHistory, MemorySpan } from "../../../ports/log-source.ts";
-import type { OrderedSpan, ScanBounds } from "./scan-order.ts";
+import type { OrderedSpan, ScanBounds } from "../spans/scan-order.ts";
 
 /** The numbers that are recorded of each chunk. Milliseconds are rounded up. */
 const FIELD = { firstMs: 0, lastMs: 1, isCut: 2, lateAppends: 3 } as const;

@@ -31,11 +31,11 @@ import {
 } from "../operators/text/extracted-columns.ts";
 import { type ExtractionStep, isReadStep, type ReadStep } from "../operators/text/extractor.ts";
 import type { ScanContext } from "../runtime/context.ts";
+import { taskInputBytes } from "../spans/prefetch.ts";
+import { estimateLineBytes, listParts, type ScanTarget } from "../spans/scan-order.ts";
 import type { GroupRuns } from "./batch-rows.ts";
 import { CachedColumns } from "./cached-columns.ts";
 import { getGroupId } from "./group-ids.ts";
-import { taskInputBytes } from "./prefetch.ts";
-import { estimateLineBytes, listParts, type ScanTarget } from "./scan-order.ts";
 
 export interface ColumnCacheOptions {
   readonly region: CacheRegion<CachedColumns>;

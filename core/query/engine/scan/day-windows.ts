@@ -5,7 +5,7 @@
 import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { msToNs } from "../../../model/time.ts";
-import type { ScanRequest } from "../runtime/context.ts";
+import type { ScanRequest } from "../spans/scan-request.ts";
 import { searchesForId } from "./id-filter.ts";
 
 /** A range of up to this many days is not cut. */

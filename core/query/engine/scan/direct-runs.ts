@@ -15,8 +15,8 @@ import type {
   StreamSpans,
 } from "../../../ports/log-source.ts";
 import type { MetricScan } from "../plan/physical.ts";
-import type { SourceSpan } from "./scan-order.ts";
-import { listSpans } from "./scan-order.ts";
+import type { SourceSpan } from "../spans/scan-order.ts";
+import { listSpans } from "../spans/scan-order.ts";
 
 export function getDirectRunLimits(usesCache: boolean): ReadHints["directRuns"] {
   if (!FAST_PATHS.directRuns.isEnabled) return undefined;

@@ -27,19 +27,19 @@ import { countRows, hasRow, intersect, union } from "../../../storage/segment/ro
 import { ColumnAggregator } from "../operators/columns/aggregate.ts";
 import type { ColumnBatch } from "../operators/columns/column-pipeline.ts";
 import { IndexPipeline } from "../operators/columns/index-pipeline.ts";
+import { matchRows } from "../operators/columns/match-rows.ts";
 import type { LeafRun } from "../operators/range/leaf.ts";
 import { toIndexCondition } from "../plan/index-condition.ts";
 import type { Consumer } from "../plan/physical.ts";
 import { and, combineForStream, countSearches, type Predicate, TRUE } from "../plan/predicate.ts";
 import type { ScanContext } from "../runtime/context.ts";
+import type { ScanBounds, ScanTarget, SourceSpan } from "../spans/scan-order.ts";
 import { type Candidates, type GroupRuns, RowMarker, selectRows, TextRows } from "./batch-rows.ts";
 import type { ColumnCacheOptions } from "./column-cache.ts";
 import { getDirectIndex } from "./direct-runs.ts";
 import { createSecondPass, type Evaluation, type SecondPass } from "./extracted-scan.ts";
 import { isIndexFailure } from "./index-failure.ts";
-import { matchRows } from "./match-rows.ts";
 import { SpanNarrower } from "./narrow-spans.ts";
-import type { ScanBounds, ScanTarget, SourceSpan } from "./scan-order.ts";
 
 /**
  * Runs that are searched together, because they share a row group and the same label predicates

@@ -1,12 +1,13 @@
 import { newScanStats } from "../../../model/stats.ts";
 import { deriveStoredSpan, isFilling, type Span } from "../../../ports/log-source.ts";
-import { clipToRange, type Partition } from "../exchange/partition.ts";
+import type { Partition } from "../exchange/partition.ts";
 import { aggregateBlocks, type PartialResult } from "../operators/partial-aggregate.ts";
 import type { MetricScan } from "../plan/physical.ts";
 import { createBudget } from "../runtime/budget.ts";
 import type { ScanContext } from "../runtime/context.ts";
-import { readInOrder } from "./ordered-scan.ts";
-import { clipBlock, type OrderedSpan } from "./scan-order.ts";
+import { readInOrder } from "../spans/ordered-scan.ts";
+import { clipBlock, type OrderedSpan } from "../spans/scan-order.ts";
+import { clipToRange } from "../spans/scan-ranges.ts";
 
 /** Runs on the calling thread, and returns what a worker would return for the partition. */
 export async function aggregateLargePartition(

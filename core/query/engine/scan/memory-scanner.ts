@@ -14,7 +14,7 @@ import type { Labels } from "../../../model/labels.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
 import type { InMemoryBlock, Select, StreamSpans } from "../../../ports/log-source.ts";
 import { openSpan, toBlockHandle } from "../../../storage/store/open-span.ts";
-import type { Scanner } from "../runtime/context.ts";
+import type { Scanner } from "./query-context.ts";
 import { SourceScanner } from "./scanner.ts";
 
 export interface TestEntry extends Entry {

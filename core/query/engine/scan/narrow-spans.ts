@@ -22,9 +22,9 @@ import {
 } from "../../../ports/log-source.ts";
 import { countRows, listRows, newBitmap } from "../../../storage/segment/row-set.ts";
 import { REASON_RETURNS_LINES } from "../operators/columns/column-pipeline.ts";
+import type { RunPart, ScanTarget, SourceSpan } from "../spans/scan-order.ts";
+import { estimateLineBytes } from "../spans/scan-order.ts";
 import { getDirectIndex, toNewestSpan } from "./direct-runs.ts";
-import type { RunPart, ScanTarget, SourceSpan } from "./scan-order.ts";
-import { estimateLineBytes } from "./scan-order.ts";
 
 /**
  * The fraction of a block's scan cost that goes to decompression, which selecting fewer rows does

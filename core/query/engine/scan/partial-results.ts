@@ -20,7 +20,6 @@ import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { NS_PER_SECOND } from "../../../model/time.ts";
 import { withoutNotes } from "../../../model/warnings.ts";
-import type { SpansInOrder } from "../exchange/partition.ts";
 import type { LeafRun } from "../operators/range/leaf.ts";
 import {
   type PackedSeries,
@@ -34,6 +33,14 @@ import type { MetricScan } from "../plan/physical.ts";
 import { hasReusablePanes } from "../plan/reusable-panes.ts";
 import { treeKey } from "../plan/scans.ts";
 import type { ScanContext } from "../runtime/context.ts";
+import {
+  byLow,
+  clipSpan,
+  estimateLineBytes,
+  type OrderedSpan,
+  type ScanBounds,
+} from "../spans/scan-order.ts";
+import type { SpansInOrder } from "../spans/scan-ranges.ts";
 import type { CachedColumns } from "./cached-columns.ts";
 import {
   ChunkProgress,
@@ -43,13 +50,6 @@ import {
   ProgressComparison,
 } from "./chunk-progress.ts";
 import { RangeDigests } from "./range-digests.ts";
-import {
-  byLow,
-  clipSpan,
-  estimateLineBytes,
-  type OrderedSpan,
-  type ScanBounds,
-} from "./scan-order.ts";
 import type { CachedRows } from "./scanned-chunks.ts";
 
 const REGION_BYTES = 64 << 20;

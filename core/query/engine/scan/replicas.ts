@@ -14,7 +14,7 @@ import type { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
 import { coveredRange, type Digest, type Digests, digestRange } from "../../../model/digests.ts";
 import { msToNs, NS_PER_MS, nsToMsCeil } from "../../../model/time.ts";
-import { areDisjoint, byLow, clipSpan, type OrderedSpan } from "./scan-order.ts";
+import { areDisjoint, byLow, clipSpan, type OrderedSpan } from "../spans/scan-order.ts";
 
 /** An interval with more spans than this is bisected without comparing them. */
 const MAX_COMPARED_SPANS = 8;

@@ -7,8 +7,8 @@
 import { minBigInt } from "../../../model/bigints.ts";
 import type { StreamId } from "../../../model/block.ts";
 import type { Span } from "../../../ports/log-source.ts";
+import type { OrderedSpan, ScanBounds, SourceSpan } from "../spans/scan-order.ts";
 import { ChunkProgress, canResume, ProgressComparison } from "./chunk-progress.ts";
-import type { OrderedSpan, ScanBounds, SourceSpan } from "./scan-order.ts";
 
 export interface TimedRow {
   readonly time: bigint;

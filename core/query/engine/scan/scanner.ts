@@ -31,16 +31,23 @@ import { getDistributableStages } from "../plan/distribution.ts";
 import { encodeMessage } from "../plan/message.ts";
 import type { MetricScan } from "../plan/physical.ts";
 import { hasReusablePanes } from "../plan/reusable-panes.ts";
-import type { ScanContext, Scanner, ScanRequest, StreamStarts } from "../runtime/context.ts";
+import type { ScanContext } from "../runtime/context.ts";
 import { readInPasses } from "../runtime/stream-passes.ts";
+import { type NarrowSpans, readInOrder } from "../spans/ordered-scan.ts";
+import { FETCH_BOUNDS, type FetchBounds, isBeyondPage } from "../spans/prefetch.ts";
+import {
+  estimateLineBytes,
+  listSpans,
+  type ScanWindow,
+  type SourceSpan,
+} from "../spans/scan-order.ts";
+import type { ScanRequest, StreamStarts } from "../spans/scan-request.ts";
 import { type AggregateOptions, aggregatePart, aggregateSources } from "./aggregate-scan.ts";
 import { allowsDirectRuns, getDirectRunLimits } from "./direct-runs.ts";
 import { mayExtract } from "./extracted-scan.ts";
 import { createIdFilter } from "./id-filter.ts";
 import { IndexScan, locateChunks } from "./index-scan.ts";
-import { type NarrowSpans, readInOrder } from "./ordered-scan.ts";
-import { FETCH_BOUNDS, type FetchBounds, isBeyondPage } from "./prefetch.ts";
-import { estimateLineBytes, listSpans, type ScanWindow, type SourceSpan } from "./scan-order.ts";
+import type { Scanner } from "./query-context.ts";
 import { planTimeWindows, readTimeWindows } from "./time-windows.ts";
 
 export type LineSource = Pick<LogSource, "streams">;

@@ -8,9 +8,9 @@ import { EMPTY_BLOCK } from "../../../model/block.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { sliceRows } from "../../../storage/chunk/replicas.ts";
-import type { ScannedBlock, ScanRequest } from "../runtime/context.ts";
+import { estimateLineBytes, overlapsWindow, type SourceSpan } from "../spans/scan-order.ts";
+import type { ScannedBlock, ScanRequest } from "../spans/scan-request.ts";
 import { searchesForId } from "./id-filter.ts";
-import { estimateLineBytes, overlapsWindow, type SourceSpan } from "./scan-order.ts";
 
 /** Each window visits every span, so there are few, and each is many times as long as the last. */
 const GROWTH = 8;

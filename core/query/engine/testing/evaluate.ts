@@ -6,7 +6,7 @@ import type { Clock } from "../../../ports/clock.ts";
 import { runPlan } from "../execute.ts";
 import type { QueryParams } from "../plan/params.ts";
 import { makePlan } from "../plan/plan.ts";
-import type { QueryContext } from "../runtime/context.ts";
+import type { QueryContext } from "../scan/query-context.ts";
 
 export async function evaluate(
   expr: Expr,

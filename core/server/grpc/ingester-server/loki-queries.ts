@@ -26,11 +26,8 @@ import { groupBy } from "../../../model/maps.ts";
 import { newScanStats, type ScanStats } from "../../../model/stats.ts";
 import type { Direction } from "../../../ports/query-service.ts";
 import type { ServerCallContext } from "../../../ports/rpc.ts";
-import { LogQuery } from "../../../query/engine/operators/log-query.ts";
-import {
-  type OrderedLine,
-  readOrderedSamples,
-} from "../../../query/engine/operators/ordered-rows.ts";
+import { LogQuery } from "../../../query/engine/lines/log-query.ts";
+import { type OrderedLine, readOrderedSamples } from "../../../query/engine/lines/ordered-rows.ts";
 import { LinePipeline } from "../../../query/engine/operators/pipeline.ts";
 import { logPlan } from "../../../query/engine/plan/plan.ts";
 import type { PipelineContext } from "../../../query/engine/runtime/context.ts";

@@ -27,7 +27,7 @@ import { LinePipeline } from "../../../query/engine/operators/pipeline.ts";
 import { decodeMessage } from "../../../query/engine/plan/message.ts";
 import { planLogScan } from "../../../query/engine/plan/physical.ts";
 import { IndexScan } from "../../../query/engine/scan/index-scan.ts";
-import { listSpans, overlapsWindow } from "../../../query/engine/scan/scan-order.ts";
+import { listSpans, overlapsWindow } from "../../../query/engine/spans/scan-order.ts";
 import { UNMERGED_LABELS_MARKER } from "../../../query/remote/response-streams.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { pickRows } from "../../../storage/chunk/sort.ts";

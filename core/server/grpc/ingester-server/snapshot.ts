@@ -44,10 +44,6 @@ import { msToNs, nsToMsCeil, startOfMs } from "../../../model/time.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Select, StreamSpans, StreamWindow } from "../../../ports/log-source.ts";
 import type { ServerCallContext } from "../../../ports/rpc.ts";
-import {
-  aggregateWindows,
-  type PushdownOptions,
-} from "../../../query/engine/exchange/pushdown-server.ts";
 import { decodeFragment, decodeMessage } from "../../../query/engine/plan/message.ts";
 import { planMetricScan } from "../../../query/engine/plan/physical.ts";
 import { allowsDirectRuns } from "../../../query/engine/scan/direct-runs.ts";
@@ -55,7 +51,11 @@ import type {
   PartialResultCache,
   PartialResultRegion,
 } from "../../../query/engine/scan/partial-results.ts";
-import { widenToWholeMs } from "../../../query/engine/scan/scan-order.ts";
+import {
+  aggregateWindows,
+  type PushdownOptions,
+} from "../../../query/engine/scan/pushdown-server.ts";
+import { widenToWholeMs } from "../../../query/engine/spans/scan-order.ts";
 import { encodeDigests } from "../../../storage/segment/digests.ts";
 import { hasRow } from "../../../storage/segment/row-set.ts";
 import { compileShards } from "../../../storage/store/index/shard.ts";

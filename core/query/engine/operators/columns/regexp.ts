@@ -13,7 +13,7 @@ import { hasRow } from "../../../../storage/segment/row-set.ts";
 import { toIndexCondition } from "../../plan/index-condition.ts";
 import { comparedName, hasName, sourceNames } from "../../plan/label-usage.ts";
 import { deriveRegexCondition, type Predicate } from "../../plan/predicate.ts";
-import { matchRows } from "../../scan/match-rows.ts";
+import { matchRows } from "./match-rows.ts";
 import type { Dimension } from "./tuples.ts";
 import type { LabelRequirements } from "./value-classes.ts";
 

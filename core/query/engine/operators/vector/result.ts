@@ -4,11 +4,11 @@ import type { MemoryReservation } from "../../../../lib/concurrency/memory-budge
 import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
 import { compareLabels } from "../../../../lib/labels/labels.ts";
 import type { MatrixSeries, QueryResult } from "../../../../model/result.ts";
+import type { ScanStats } from "../../../../model/stats.ts";
 import { addWarning } from "../../../../model/stats.ts";
 import { PARTIAL_SERIES_SUFFIX } from "../../../../model/warnings.ts";
 import type { MetricPlan } from "../../plan/plan.ts";
 import { stepTimeMs } from "../../plan/steps.ts";
-import type { QueryContext } from "../../runtime/context.ts";
 import { sortCooperatively } from "../cooperative-sort.ts";
 import { createSeriesLimitError } from "../range/series-limit.ts";
 import { type EvaluationContext, evaluateNode } from "./evaluate-node.ts";
@@ -16,7 +16,7 @@ import { type Series, seriesBytes } from "./series.ts";
 
 interface ResultOptions {
   readonly budget: MemoryReservation;
-  readonly context: Pick<QueryContext, "partialSeries" | "stats">;
+  readonly context: { readonly partialSeries?: boolean; readonly stats: ScanStats };
   readonly pacer: Pacer;
 }
 

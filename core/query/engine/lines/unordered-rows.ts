@@ -8,9 +8,10 @@ import type { Grouping } from "../../../logql/syntax/ast.ts";
 import type { StreamBlock } from "../../../model/block.ts";
 import type { StreamPass } from "../../../ports/log-source.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
-import type { QueryContext, ScanRequest } from "../runtime/context.ts";
+import type { LinePipeline } from "../operators/pipeline.ts";
 import { readInPasses } from "../runtime/stream-passes.ts";
-import type { LinePipeline } from "./pipeline.ts";
+import type { QueryContext } from "../scan/query-context.ts";
+import type { ScanRequest } from "../spans/scan-request.ts";
 
 /** Yields each block with its matching rows. They are valid until the iteration ends. */
 export async function* readUnorderedRows(

@@ -2,17 +2,17 @@
  * Runs a log query over local files. It bypasses the Querier class, whose modules take longer to
  * load than most searches take to run.
  */
-import type { LogExpr } from "../../../logql/syntax/ast.ts";
-import type { ContextSize } from "../../../ports/query-service.ts";
-import { LogQuery } from "../operators/log-query.ts";
-import { checkContextSize } from "../operators/match-context.ts";
-import { collectLines, type OrderedLine } from "../operators/ordered-rows.ts";
-import type { QueryParams } from "../plan/params.ts";
-import { logPlan } from "../plan/plan.ts";
-import type { ScanContext } from "../runtime/context.ts";
-import type { FileStream } from "./file-reader.ts";
-import { createFileScanner, type LineOptions } from "./file-scanner.ts";
-import { readsRecords } from "./record-selector.ts";
+import type { LogExpr } from "../../logql/syntax/ast.ts";
+import type { ContextSize } from "../../ports/query-service.ts";
+import type { FileStream } from "./files/file-reader.ts";
+import { readsRecords } from "./files/record-selector.ts";
+import { LogQuery } from "./lines/log-query.ts";
+import { checkContextSize } from "./lines/match-context.ts";
+import { collectLines, type OrderedLine } from "./lines/ordered-rows.ts";
+import type { QueryParams } from "./plan/params.ts";
+import { logPlan } from "./plan/plan.ts";
+import type { ScanContext } from "./runtime/context.ts";
+import { createFileScanner, type LineOptions } from "./scan/file-scanner.ts";
 
 interface FileQuery extends LineOptions {
   readonly expr: LogExpr;

@@ -3,31 +3,31 @@
  * and is the fallback for those that cannot be counted as metric queries.
  */
 
-import type { MemoryReservation } from "../../../../lib/concurrency/memory-budget.ts";
-import { labelValue } from "../../../../lib/labels/labels.ts";
-import { lineLevel } from "../../../../lib/log-format/line-level.ts";
-import { SOURCES_GROUPING } from "../../../../logql/stages/label-set-cache.ts";
-import type { MatchedRows } from "../../../../logql/stages/matched-rows.ts";
-import type { Grouping } from "../../../../logql/syntax/ast.ts";
-import { DETECTED_LEVEL } from "../../../../model/levels.ts";
-import type { Limits } from "../../../../model/limits.ts";
-import { LEVEL_LABELS } from "../../../../model/line-level.ts";
-import { nsToMs } from "../../../../model/time.ts";
+import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
+import { labelValue } from "../../../lib/labels/labels.ts";
+import { lineLevel } from "../../../lib/log-format/line-level.ts";
+import { SOURCES_GROUPING } from "../../../logql/stages/label-set-cache.ts";
+import type { MatchedRows } from "../../../logql/stages/matched-rows.ts";
+import type { Grouping } from "../../../logql/syntax/ast.ts";
+import { DETECTED_LEVEL } from "../../../model/levels.ts";
+import type { Limits } from "../../../model/limits.ts";
+import { LEVEL_LABELS } from "../../../model/line-level.ts";
+import { nsToMs } from "../../../model/time.ts";
 import type {
   CountKind,
   Counts,
   FieldCounts,
   LineCounts,
   TopValues,
-} from "../../../../ports/counts.ts";
-import { planLogScan } from "../../plan/physical.ts";
-import type { LogPlan } from "../../plan/plan.ts";
-import { createBudget } from "../../runtime/budget.ts";
-import type { QueryContext } from "../../runtime/context.ts";
-import { LogQuery } from "../log-query.ts";
-import { LinePipeline } from "../pipeline.ts";
-import { groupingForLabels, readUnorderedRows } from "../unordered-rows.ts";
-import { FieldTally, LevelTally, ValueTally } from "./tallies.ts";
+} from "../../../ports/counts.ts";
+import { LinePipeline } from "../operators/pipeline.ts";
+import { FieldTally, LevelTally, ValueTally } from "../operators/tallies.ts";
+import { planLogScan } from "../plan/physical.ts";
+import type { LogPlan } from "../plan/plan.ts";
+import { createBudget } from "../runtime/budget.ts";
+import type { QueryContext } from "../scan/query-context.ts";
+import { LogQuery } from "./log-query.ts";
+import { groupingForLabels, readUnorderedRows } from "./unordered-rows.ts";
 
 type RowBatch = Pick<MatchedRows, "count" | "labelsOf" | "time" | "line">;
 /** Reads the query's rows in any order. They have at least the labels that `output` keeps. */

@@ -19,10 +19,10 @@ import { NS_PER_SECOND } from "../../../model/time.ts";
 import type { ContextSize, LineEntry } from "../../../ports/query-service.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import type { Position } from "../cursor.ts";
+import { LinePipeline } from "../operators/pipeline.ts";
 import type { LogPlan } from "../plan/plan.ts";
-import type { QueryContext } from "../runtime/context.ts";
+import type { QueryContext } from "../scan/query-context.ts";
 import { estimateBatchMemory, lineAt, type OrderedLine } from "./ordered-rows.ts";
-import { LinePipeline } from "./pipeline.ts";
 
 /** The maximum number of context lines on each side of a match. */
 const MAX_CONTEXT_LINES = 1000;

@@ -12,11 +12,12 @@ import type { Limits } from "../../../model/limits.ts";
 import type { QueryResult } from "../../../model/result.ts";
 import { msToNs, NS_PER_SECOND } from "../../../model/time.ts";
 import type { ContextRequest } from "../../../ports/query-service.ts";
+import { LinePipeline } from "../operators/pipeline.ts";
 import { createBudget } from "../runtime/budget.ts";
-import type { QueryContext, ScanRequest } from "../runtime/context.ts";
+import type { QueryContext } from "../scan/query-context.ts";
+import type { ScanRequest } from "../spans/scan-request.ts";
 import { groupLines } from "./group-by-stream.ts";
 import { estimateLineMemory, type OrderedLine, readOrderedLines } from "./ordered-rows.ts";
-import { LinePipeline } from "./pipeline.ts";
 
 /** The search distance on each side of the line, unless `max_query_length` is shorter. */
 const SEARCH_DISTANCE_NS = 24n * 3600n * NS_PER_SECOND;

@@ -5,23 +5,16 @@
  * large.
  */
 
-import { LINE_LABELS } from "../../../analysis/logfile/line-labels.ts";
 import { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
-import { LineTimestamper } from "../../../analysis/logfile/line-timestamper.ts";
 import { joinEvents } from "../../../analysis/logfile/multiline.ts";
 import type { RecordFormat } from "../../../analysis/logfile/records/record.ts";
 import { fromUtf8, utf8Size } from "../../../lib/bytes/text.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
-import { newScanStats } from "../../../model/stats.ts";
 import { sortedByTime } from "../../../storage/chunk/sort.ts";
-import type { TaskWorkers, TextResult, TextTask } from "../exchange/tasks.ts";
-import { aggregateBlocks, mergeResult } from "../operators/partial-aggregate.ts";
-import { hasName } from "../plan/label-usage.ts";
-import { type LogConsumer, type MetricScan, planLogScan } from "../plan/physical.ts";
-import { createBudget } from "../runtime/budget.ts";
-import type { ScanContext, Scanner, ScanRequest, SequenceBlock } from "../runtime/context.ts";
+import type { TaskWorkers, TextResult } from "../exchange/tasks.ts";
+import { runTextTask } from "../exchange/text-task.ts";
 import {
   type FileStream,
   hasColours,
@@ -29,10 +22,15 @@ import {
   readFileParts,
   selectFiles,
   sumBytes,
-} from "./file-reader.ts";
-import { ParallelSelector, type SelectWorker } from "./parallel-selector.ts";
-import { createSelectorWithoutJson, mayHaveJson } from "./prefixed-search.ts";
-import { createRecordSelector, type RecordSelector, readsRecords } from "./record-selector.ts";
+} from "../files/file-reader.ts";
+import { ParallelSelector, type SelectWorker } from "../files/parallel-selector.ts";
+import { createSelectorWithoutJson, mayHaveJson } from "../files/prefixed-search.ts";
+import { createRecordSelector, type RecordSelector } from "../files/record-selector.ts";
+import { mergeResult } from "../operators/partial-aggregate.ts";
+import { type LogConsumer, type MetricScan, planLogScan } from "../plan/physical.ts";
+import type { ScanContext } from "../runtime/context.ts";
+import type { ScanRequest, SequenceBlock } from "../spans/scan-request.ts";
+import type { Scanner } from "./query-context.ts";
 
 /** Controls how a log query reads lines. */
 export interface LineOptions {
@@ -265,39 +263,4 @@ async function* runTextTasks(
     }
   }
   yield* results;
-}
-
-/** Parses one part of a file and aggregates its lines for a metric query. */
-export async function runTextTask(task: TextTask, context: ScanContext): Promise<TextResult> {
-  const { plan, stream, text, isMultiline } = task;
-  // Detect per-line labels only if the query uses them, because detection doubles the cost of a
-  // count.
-  const needsLineLabels = plan.consumers.some(({ usage }) =>
-    LINE_LABELS.some((name) => hasName(usage.required, name)),
-  );
-  const hasRecordLabel = plan.consumers.some(({ aggregation }) =>
-    readsRecords(aggregation.range.log),
-  );
-  const timestamper = new LineTimestamper(task.clock);
-  const bounds = new LineBounds();
-  bounds.split(text);
-  if (isMultiline) joinEvents(text, bounds, timestamper);
-  const block = parseBlock({ text, timestamper }, bounds, {
-    hasLineLabels: needsLineLabels || hasRecordLabel,
-    hasRecordLabel,
-  });
-  const stats = { ...newScanStats(), headLines: block.rows, headBytes: text.length };
-  const sorted = sortedByTime(block);
-  const blocks = [{ stream, block: sorted }];
-  const result = await createBudget(task.maxMemoryBytes, context.memory).use((budget) =>
-    aggregateBlocks(blocks, plan, budget, { ...context, stats }),
-  );
-  return {
-    ...result,
-    lines: block.rows,
-    untimed: task.clock.hasFoundTimestamp ? timestamper.untimed : block.rows,
-    span: timestamper.isCertain
-      ? { first: sorted.times[0]!, last: sorted.times.at(-1)! }
-      : undefined,
-  };
 }

@@ -13,8 +13,8 @@ import type { LabelSet } from "../../../logql/stages/label-set.ts";
 import type { ExtensionStage } from "../../../logql/syntax/ast-stages.ts";
 import type { Labels } from "../../../model/labels.ts";
 import type { Direction } from "../../../ports/query-service.ts";
+import { sortCooperatively } from "../operators/cooperative-sort.ts";
 import type { LogPlan } from "../plan/plan.ts";
-import { sortCooperatively } from "./cooperative-sort.ts";
 
 /** The estimated heap size of a string in a Set, apart from its characters. */
 const SET_ENTRY_BYTES = 80;

@@ -14,13 +14,13 @@ import type { Span, StreamSpans } from "../../../ports/log-source.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { Random } from "../../../sim/random.ts";
 import { toBlockHandle } from "../../../storage/store/open-span.ts";
-import { readOrderedLines } from "../operators/ordered-rows.ts";
+import { readOrderedLines } from "../lines/ordered-rows.ts";
 import { LinePipeline } from "../operators/pipeline.ts";
 import { planLogScan } from "../plan/physical.ts";
 import { createBudget } from "../runtime/budget.ts";
-import { blockOf } from "./memory-scanner.ts";
+import { blockOf } from "../scan/memory-scanner.ts";
+import { SourceScanner } from "../scan/scanner.ts";
 import { FETCH_BOUNDS } from "./prefetch.ts";
-import { SourceScanner } from "./scanner.ts";
 
 const CHUNKS = 100;
 const CHUNK_BYTES = 1_500_000;

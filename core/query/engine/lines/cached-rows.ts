@@ -16,11 +16,12 @@ import { getOrInsert } from "../../../model/maps.ts";
 import { withoutNotes } from "../../../model/warnings.ts";
 import { readsClock } from "../plan/label-usage.ts";
 import { treeKey } from "../plan/scans.ts";
-import type { QueryContext, ScanRequest, StreamStarts } from "../runtime/context.ts";
 import { searchesForId } from "../scan/id-filter.ts";
 import { ENTRY_OVERHEAD_BYTES, ENTRY_PERIOD_NS } from "../scan/partial-results.ts";
-import type { SourceSpan } from "../scan/scan-order.ts";
+import type { QueryContext } from "../scan/query-context.ts";
 import { type CachedRows, ScannedChunks, type TimedRow } from "../scan/scanned-chunks.ts";
+import type { SourceSpan } from "../spans/scan-order.ts";
+import type { ScanRequest, StreamStarts } from "../spans/scan-request.ts";
 
 /** The rows of one request, which `read` yields in order. */
 interface RowQuery<T> {

@@ -20,8 +20,8 @@ import { Random } from "../../../sim/random.ts";
 import { type Position, parseCursor, printCursor } from "../cursor.ts";
 import type { QueryParams } from "../plan/params.ts";
 import { logPlan } from "../plan/plan.ts";
-import type { QueryContext } from "../runtime/context.ts";
 import { MemoryScanner, type TestEntry } from "../scan/memory-scanner.ts";
+import type { QueryContext } from "../scan/query-context.ts";
 import { LogQuery } from "./log-query.ts";
 
 const BASE_TIME = 1_700_000_000_000_000_000n;

@@ -12,9 +12,8 @@ import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { compareBigInts } from "../../../model/bigints.ts";
 import { EMPTY_BLOCK, type StreamId } from "../../../model/block.ts";
 import type { Span, StoredSpan } from "../../../ports/log-source.ts";
-import { getSliceNumber, groupIntoScanRanges } from "../exchange/partition.ts";
 import { Heap } from "../operators/heap.ts";
-import type { ScanContext, ScannedBlock, ScanRequest } from "../runtime/context.ts";
+import type { ScanContext } from "../runtime/context.ts";
 import { FETCH_BOUNDS, type FetchBounds, isBeyondPage, Prefetcher } from "./prefetch.ts";
 import {
   blockPosition,
@@ -31,6 +30,8 @@ import {
   StreamTable,
   scanBounds,
 } from "./scan-order.ts";
+import { getSliceNumber, groupIntoScanRanges } from "./scan-ranges.ts";
+import type { ScannedBlock, ScanRequest } from "./scan-request.ts";
 import { mustOpenNext, StreamReader } from "./stream-reader.ts";
 
 export interface StreamSpan {

@@ -2,19 +2,19 @@
  * The running totals of the counting routes: lines by value, by field, and by level and time step.
  * Each tally has a bound on its memory, and builds its route's result.
  */
-import { compareText } from "../../../../lib/bytes/text.ts";
-import type { MemoryReservation } from "../../../../lib/concurrency/memory-budget.ts";
-import { DistinctCount } from "../../../../lib/text/distinct-count.ts";
-import type { Labels } from "../../../../model/labels.ts";
-import { getOrInsert } from "../../../../model/maps.ts";
+import { compareText } from "../../../lib/bytes/text.ts";
+import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
+import { DistinctCount } from "../../../lib/text/distinct-count.ts";
+import type { Labels } from "../../../model/labels.ts";
+import { getOrInsert } from "../../../model/maps.ts";
 import {
   type CountSeries,
   FIELD_SOURCES,
   type FieldCounts,
   type TopValues,
   type ValueCount,
-} from "../../../../ports/counts.ts";
-import { Heap } from "../heap.ts";
+} from "../../../ports/counts.ts";
+import { Heap } from "./heap.ts";
 
 /** The maximum number of fields that `field_counts` reports. */
 export const MAX_COUNTED_FIELDS = 1000;

@@ -10,17 +10,17 @@ import { addStats, newScanStats, type ScanStats } from "../../../model/stats.ts"
 import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { StreamSpans, StreamWindow } from "../../../ports/log-source.ts";
+import type { TaskWorkers } from "../exchange/tasks.ts";
 import { createLeafRuns, packResult } from "../operators/partial-aggregate.ts";
 import { encodeMessage, MAX_PARTIAL_RESULT_BYTES } from "../plan/message.ts";
 import type { MetricScan } from "../plan/physical.ts";
 import { createBudget } from "../runtime/budget.ts";
 import type { QueryMemory } from "../runtime/query-memory.ts";
-import { aggregateSpans } from "../scan/aggregate-scan.ts";
-import { splitOffDirectRuns } from "../scan/direct-runs.ts";
-import type { PartialResultCache } from "../scan/partial-results.ts";
-import { byLow, clipSpan } from "../scan/scan-order.ts";
-import type { SpansInOrder } from "./partition.ts";
-import type { TaskWorkers } from "./tasks.ts";
+import { byLow, clipSpan } from "../spans/scan-order.ts";
+import type { SpansInOrder } from "../spans/scan-ranges.ts";
+import { aggregateSpans } from "./aggregate-scan.ts";
+import { splitOffDirectRuns } from "./direct-runs.ts";
+import type { PartialResultCache } from "./partial-results.ts";
 
 export interface PushdownOptions {
   readonly getStream: (window: StreamWindow) => StreamSpans;

@@ -19,14 +19,15 @@ import type { StreamPass } from "../../../ports/log-source.ts";
 import type { LineEntry } from "../../../ports/query-service.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { TENANT_ID } from "../multi-tenant.ts";
+import { type LinePipeline, SamplePipeline } from "../operators/pipeline.ts";
 import { scanMatchers } from "../plan/stream-matchers.ts";
-import type { QueryContext, ScanRequest } from "../runtime/context.ts";
 import { readInPasses } from "../runtime/stream-passes.ts";
 import { listDayWindows } from "../scan/day-windows.ts";
+import type { QueryContext } from "../scan/query-context.ts";
 import type { TimedRow } from "../scan/scanned-chunks.ts";
+import type { ScanRequest } from "../spans/scan-request.ts";
 import { readWithCache } from "./cached-rows.ts";
 import { mergeRuns, type Run, type SortedBatch } from "./merge.ts";
-import { type LinePipeline, SamplePipeline } from "./pipeline.ts";
 
 export interface OrderedLine extends LineEntry {
   readonly labels: LabelSet;

@@ -7,8 +7,8 @@
 import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import type { Pacer } from "../../../lib/concurrency/pacer.ts";
 import type { Direction } from "../../../ports/query-service.ts";
-import type { Cutoff } from "../runtime/context.ts";
-import { Heap } from "./heap.ts";
+import { Heap } from "../operators/heap.ts";
+import type { Cutoff } from "../spans/scan-request.ts";
 
 /** Items in merge order. Each is materialized only when it is taken. */
 export interface SortedBatch<T> {

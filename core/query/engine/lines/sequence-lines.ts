@@ -10,7 +10,8 @@ import type { RowRange } from "../../../logql/stages/stage-runner.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import { getOrInsert } from "../../../model/maps.ts";
 import type { ContextSize } from "../../../ports/query-service.ts";
-import type { Sequence, SequenceBlock } from "../runtime/context.ts";
+import { LinePipeline } from "../operators/pipeline.ts";
+import type { Sequence, SequenceBlock } from "../spans/scan-request.ts";
 import { ContextWindow } from "./match-context.ts";
 import { mergeRuns, type Run, type SortedBatch } from "./merge.ts";
 import {
@@ -20,7 +21,6 @@ import {
   lineAt,
   type OrderedLine,
 } from "./ordered-rows.ts";
-import { LinePipeline } from "./pipeline.ts";
 
 type Batches = AsyncGenerator<readonly OrderedLine[]>;
 

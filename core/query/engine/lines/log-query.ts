@@ -11,11 +11,12 @@ import { BadRequest } from "../../../model/errors.ts";
 import type { Limits } from "../../../model/limits.ts";
 import type { ContextSize } from "../../../ports/query-service.ts";
 import type { Position } from "../cursor.ts";
+import { LinePipeline } from "../operators/pipeline.ts";
 import { planLogScan } from "../plan/physical.ts";
 import type { LogPlan } from "../plan/plan.ts";
 import { getSplitIndex } from "../plan/time-splits.ts";
 import { createBudget } from "../runtime/budget.ts";
-import type { QueryContext } from "../runtime/context.ts";
+import type { QueryContext } from "../scan/query-context.ts";
 import { applyGlobalStages, chooseScanOrder, createDistinctFilter } from "./global-stages.ts";
 import { readMatchesWithContext } from "./match-context.ts";
 import {
@@ -25,7 +26,6 @@ import {
   type OrderedLine,
   readOrderedLines,
 } from "./ordered-rows.ts";
-import { LinePipeline } from "./pipeline.ts";
 import { readSequenceLines, readSequenceLinesWithContext } from "./sequence-lines.ts";
 import { TopLines } from "./top-lines.ts";
 

@@ -4,10 +4,10 @@
  * match.
  */
 
-import { rawBytes } from "../../../lib/bytes/raw-text.ts";
-import { decodeText } from "../../../logql/stages/decode-text.ts";
-import { compileRegexPredicate } from "../../../logql/stages/label-filter.ts";
-import { ANY_METADATA } from "../../../model/matcher.ts";
+import { rawBytes } from "../../../../lib/bytes/raw-text.ts";
+import { decodeText } from "../../../../logql/stages/decode-text.ts";
+import { compileRegexPredicate } from "../../../../logql/stages/label-filter.ts";
+import { ANY_METADATA } from "../../../../model/matcher.ts";
 import {
   ABSENT,
   type Column,
@@ -17,10 +17,10 @@ import {
   type RowSearch,
   type RowSet,
   UNKNOWN,
-} from "../../../ports/chunk-index.ts";
-import { expandColumn, rowsWithCodes } from "../../../storage/segment/column.ts";
-import { complement, intersect, union } from "../../../storage/segment/row-set.ts";
-import { type Predicate, TRUE } from "../plan/predicate.ts";
+} from "../../../../ports/chunk-index.ts";
+import { expandColumn, rowsWithCodes } from "../../../../storage/segment/column.ts";
+import { complement, intersect, union } from "../../../../storage/segment/row-set.ts";
+import { type Predicate, TRUE } from "../../plan/predicate.ts";
 
 /** The middle of `\u005cu0061`, which becomes `a` when it is unescaped twice. */
 const NESTED_ESCAPE = rawBytes("5cu0");

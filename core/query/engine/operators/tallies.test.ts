@@ -1,8 +1,8 @@
 /** Tests that a tally of unique values stays within the memory that its query has left. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MemoryBudget } from "../../../../lib/concurrency/memory-budget.ts";
-import { createBudget } from "../../runtime/budget.ts";
+import { MemoryBudget } from "../../../lib/concurrency/memory-budget.ts";
+import { createBudget } from "../runtime/budget.ts";
 import { ValueTally } from "./tallies.ts";
 
 const MB = 1 << 20;

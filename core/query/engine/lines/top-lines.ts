@@ -7,9 +7,10 @@ import type { LabelSet } from "../../../logql/stages/label-set.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import type { ExtensionStage } from "../../../logql/syntax/ast-stages.ts";
 import { compareBigInts } from "../../../model/bigints.ts";
-import { sortCooperatively } from "./cooperative-sort.ts";
+import { sortCooperatively } from "../operators/cooperative-sort.ts";
+import { Heap } from "../operators/heap.ts";
+import { LinePipeline } from "../operators/pipeline.ts";
 import { compareSortValues, type SortKey, type SortValue, sortValues } from "./global-stages.ts";
-import { Heap } from "./heap.ts";
 import {
   estimateLineMemory,
   type LinesInput,
@@ -17,7 +18,6 @@ import {
   type OrderedLine,
   streamRank,
 } from "./ordered-rows.ts";
-import { LinePipeline } from "./pipeline.ts";
 import { groupingForLabels, readUnorderedRows } from "./unordered-rows.ts";
 
 /** Where a line would come in a read by time. The sort is stable, so this breaks its ties. */
