@@ -5,6 +5,7 @@
  * to the single conditions.
  */
 
+import { parseGoDuration } from "../../lib/go/duration.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { escapeRegex } from "../../lib/text/escape-regex.ts";
 import { isWordCharacter, NON_WORD } from "../../lib/text/word-characters.ts";
@@ -12,7 +13,7 @@ import { DETECTED_LEVEL, LEVEL_NAMES, LEVELS } from "../../model/levels.ts";
 import { ANY_METADATA } from "../../model/matcher.ts";
 import { extractedName } from "../stages/name-table.ts";
 import { sanitizeName } from "../stages/sanitize.ts";
-import { isNonAsciiName } from "./field-stages.ts";
+import { isNonAsciiName, POSTGRES_DURATION_MS } from "./field-stages.ts";
 import { isValidLogql } from "./input.ts";
 import {
   type Comparison,
@@ -53,8 +54,8 @@ export interface LabelCondition {
   readonly operand: string;
   /** For an order operator, a regex for the values that can be compared with the operand. */
   readonly validValues?: string;
-  /** For an order operator, text that also satisfies the condition if the field is missing. */
-  readonly fallback?: TextCondition;
+  /** For an order operator, what also satisfies the condition if the field is missing. */
+  readonly fallback?: Condition;
   /** For a level, the levels that the operand matches. */
   readonly levels?: readonly string[];
 }
@@ -74,10 +75,11 @@ export interface Schema {
 const ID = /^(?=.*\d)[\w-]{6,}$/;
 const HEXADECIMAL_ID = /^(?=.*\d)[\da-f-]{8,}$/;
 
+const DURATION = "0|[-+]?((\\d*\\.)?\\d+(ns|us|µs|ms|s|m|h))+";
 /** Regexes for a number, a duration and a size, which are valid in both JavaScript and RE2. */
 const QUANTITIES = [
   String.raw`[-+]?(\d+\.?|\d*\.\d+)([eE][-+]?\d+)?`,
-  "0|[-+]?((\\d*\\.)?\\d+(ns|us|µs|ms|s|m|h))+",
+  DURATION,
   String.raw`(\d*\.)?\d+ ?([kKmMgGtT]i?)?[bB]?`,
 ];
 
@@ -118,7 +120,7 @@ export function toCondition(search: Search, schema: Schema, isExcluded = false):
   }
 }
 
-function negate(condition: Condition): Condition {
+export function negate(condition: Condition): Condition {
   if (!("operands" in condition)) return { ...condition, isNegated: !condition.isNegated };
   return {
     kind: condition.kind === "and" ? "or" : "and",
@@ -308,8 +310,19 @@ function fromOrderComparison(name: string, comparison: Comparison): Condition {
   return {
     ...labelCondition("field", name, operator, value),
     validValues,
-    fallback: asTypedText(comparison),
+    fallback:
+      name === "duration" && validValues === DURATION
+        ? or(asTypedText(comparison), comparePostgresDuration(comparison))
+        : asTypedText(comparison),
   };
+}
+
+function comparePostgresDuration({ operator, value }: Comparison): Condition {
+  const limitMs = Number(parseGoDuration(value)) / 1e6;
+  return and(
+    labelCondition("field", POSTGRES_DURATION_MS, operator, `${limitMs}`),
+    negate(labelCondition("field", POSTGRES_DURATION_MS, "=", '""')),
+  );
 }
 
 function and(...operands: Condition[]): Condition {

@@ -9,8 +9,11 @@ export const LOGFMT_STAGE = `| logfmt | drop ${NOISE_LABEL}`;
 /** The date and a request such as `"-"`. The month is the only word that such a line must have. */
 const ANY_REQUEST = String.raw`(?:Jan/|Feb/|Mar/|Apr/|Jun/|May/|Jul/|Aug/|Sep/|Oct/|Nov/|Dec/)[\d: +-]+\] "+[^"]*"+`;
 
+/** The temporary label for the duration in PostgreSQL's log, which has a space before its unit. */
+export const POSTGRES_DURATION_MS = "_duration_ms";
+
 /**
- * The patterns for each field of an access log. A quoted request line is common to nginx, Apache,
+ * The patterns for the fields of plain text, most of them of access logs. A quoted request line is common to nginx, Apache,
  * Envoy, Traefik, HAProxy and AWS load balancers; the last two write the status before it. Every
  * alternative has a literal by which the index rules out other lines.
  */
@@ -32,6 +35,7 @@ export const ACCESS_LOG_PATTERNS: ReadonlyMap<string, readonly string[]> = new M
       String.raw`\[GIN\][^"]+"(?P<path>[^"?]+)`,
     ],
   ],
+  [POSTGRES_DURATION_MS, [String.raw`:  duration: (?P<${POSTGRES_DURATION_MS}>\d+\.\d+) ms`]],
 ]);
 
 /** Parsers turn each such character into `_`, so names of equal length would be confused. */

@@ -401,6 +401,23 @@ test("access logs have a status, a method and a path", () =>
     },
   ));
 
+test("PostgreSQL's durations are compared like a field", () =>
+  assertFinds(
+    [
+      "2026-03-02 10:00:00.000 UTC [7] LOG:  duration: 9007.983 ms  statement: SELECT count(*)\n\tFROM orders",
+      "2026-03-02 10:00:01.000 UTC [7] LOG:  duration: 12.500 ms",
+      "duration=2s",
+      '{"duration":"5ms"}',
+      "started",
+    ],
+    {
+      "duration>1s": [0, 2],
+      "duration<=12.5ms": [1, 3],
+      "-duration>1s": [1, 3, 4],
+      "duration>9s OR started": [0, 4],
+    },
+  ));
+
 test("another reading of a search is offered only if it finds more lines", async () => {
   const lines = [
     '{"status":503,"msg":"connection refused"}',

@@ -17,6 +17,7 @@ import { IDENTIFIER, RESERVED } from "../syntax/tokens.ts";
 import {
   type Condition,
   type LabelCondition,
+  negate,
   type Schema,
   type TextCondition,
   toCondition,
@@ -25,6 +26,7 @@ import {
   ACCESS_LOG_PATTERNS,
   isNonAsciiName,
   LOGFMT_STAGE,
+  POSTGRES_DURATION_MS,
   printNamedField,
   quoteRegex,
 } from "./field-stages.ts";
@@ -207,7 +209,7 @@ class LabelStages {
       const label = this.#useLabel(condition);
       const comparison = printComparison(condition, label);
       this.#quantityFilters.push(`| ${label}="" or ${comparison}`);
-      const inText = this.#printTextFilter(condition.fallback!);
+      const inText = this.#printFilter(condition.fallback!);
       this.#textStages.push(`| (${comparison} and ${label}!="") or ${inText}`);
       for (const name of ERROR_LABELS) this.#temporaryLabels.add(name);
       return;
@@ -249,9 +251,14 @@ class LabelStages {
     if (condition.kind === "text") return this.#printTextFilter(condition);
     if (!("operands" in condition)) return this.#printLabelFilter(condition);
     const operands = flatten(condition, condition.kind).map((operand) =>
-      "operands" in operand ? `(${this.#printFilter(operand)})` : this.#printFilter(operand),
+      this.#printOperand(operand),
     );
     return operands.join(` ${condition.kind} `);
+  }
+
+  #printOperand(condition: Condition): string {
+    const filter = this.#printFilter(condition);
+    return "operands" in condition ? `(${filter})` : filter;
   }
 
   #printTextFilter({ regex, isNegated }: TextCondition): string {
@@ -271,7 +278,7 @@ class LabelStages {
     for (const name of ERROR_LABELS) this.#temporaryLabels.add(name);
     const validValues = quoteRegex(condition.validValues);
     const { isNegated, fallback } = condition;
-    const inText = this.#printTextFilter({ ...fallback!, isNegated });
+    const inText = this.#printOperand(isNegated ? negate(fallback!) : fallback!);
     return isNegated
       ? `((${label}!~${validValues} or ${comparison}) and (${label}!="" or ${inText}))`
       : `((${label}=~${validValues} and ${comparison}) or (${label}="" and ${inText}))`;
@@ -284,6 +291,7 @@ class LabelStages {
     if (isNonAsciiName(name)) return this.#namedFields.get(name) ?? this.#addNamedField(name);
     for (const pattern of (kind === "field" && ACCESS_LOG_PATTERNS.get(name)) || [])
       this.#accessLogStages.add(`| regexp ${quoteRegex(pattern)}`);
+    if (name === POSTGRES_DURATION_MS) this.#temporaryLabels.add(name);
     if (!isKeyword(name)) return name;
     // A filter cannot name a keyword such as `offset`, but a template can copy it.
     const copy = `${name}_`;
