@@ -45,6 +45,34 @@ test("summary names the value that sets a range, or a filter's matches, apart", 
   );
 });
 
+test("summary shows a rare message that is first seen near the start of the range", async () => {
+  await using cluster = await startCluster();
+  const lines = Array.from({ length: 3600 }, (_, n) => {
+    if (n === 2730) return "LOG:  statement: ALTER TABLE orders\n\tADD COLUMN coupon text";
+    const isLocked = n > 2730 && n % 2 === 0;
+    return isLocked
+      ? "ERROR:  canceling statement due to timeout"
+      : `LOG:  checkpoint ${n} complete`;
+  });
+  await pushLines(cluster.writer, { app: "db" }, withTimes(lines));
+  const args = [
+    "summary",
+    "--addr",
+    cluster.reader,
+    '{app="db"}',
+    "--since=15m",
+    "--baseline-offset=30m",
+  ];
+  assert.match(
+    (await lokits(args)).stdout,
+    /First seen near the start.*\n +1× .*ALTER TABLE orders/,
+  );
+  assert.match(
+    (await lokits([...args, "-o", "jsonl"])).stdout,
+    /"type":"onset","pattern":"LOG: +statement: ALTER/,
+  );
+});
+
 test("the cost report accounts for all bytes, and the agent saves what its stages promise", async () => {
   await using cluster = await startCluster();
   const lines = Array.from({ length: 3000 }, (_, n) => {

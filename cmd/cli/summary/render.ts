@@ -4,6 +4,7 @@
  * that a CI runner would take for a command.
  */
 
+import { stripPatternTimestamp } from "../../../core/analysis/logfile/line-layout.ts";
 import type { PatternCount } from "../../../core/analysis/patterns/comparison.ts";
 import type { TextLine } from "../../../core/analysis/summary/excerpt.ts";
 import { findLocation, type SourceLocation } from "../../../core/analysis/summary/failed-tests.ts";
@@ -159,6 +160,13 @@ function listFailedTests({ jobs }: Summary) {
   );
 }
 
+/** A rare message, such as that of a migration, is often the cause of the frequent ones. */
+function listOnsets({ outliers }: Summary) {
+  return (outliers?.patterns ?? []).flatMap(({ onset, pattern }) =>
+    onset === undefined ? [] : [{ pattern: stripPatternTimestamp(pattern), ...onset }],
+  );
+}
+
 export function renderMarkdown(summary: Summary, options: RenderOptions): string[] {
   return buildSections(summary, options).flatMap((section, index) => {
     const { rows } = section;
@@ -261,6 +269,11 @@ export function renderJsonLines(summary: Summary, { top }: RenderOptions): strin
       cause: job.explanation && toLineRecord(job.explanation.excerpt.line),
     })),
     ...list("outlier", "outliers", summary.outliers?.fields ?? []),
+    ...list(
+      "onset",
+      "onsets",
+      listOnsets(summary).map(({ timeMs, ...onset }) => ({ ...onset, first: toIsoTime(timeMs) })),
+    ),
     ...Object.keys(CHANGE_TITLES).flatMap((name) =>
       list(
         "change",
@@ -328,6 +341,12 @@ function buildSections(summary: Summary, { top, zone, width }: RenderOptions): R
   const outliers = summary.outliers?.fields ?? [];
   addList("Field values that differ: here, elsewhere", outliers, (outlier) =>
     formatOutlierRow(outlier, summary.outliers!),
+  );
+  addList(
+    "First seen near the start",
+    listOnsets(summary),
+    ({ lines, timeMs, pattern }) =>
+      `${String(lines).padStart(6)}×  ${formatMs(timeMs)}  ${pattern}`,
   );
   if (changes?.length === 0 && outliers.length === 0)
     addSection({ title: "Baseline", rows: ["  nothing is new, gone or far more frequent"] });
