@@ -51,7 +51,7 @@ export async function* readFileLines(
     const reader = await file.openInTimeOrder({
       createProgress: progress && (() => progress.startPhase("sort")),
     });
-    const records = new RecordMarker();
+    let records: RecordMarker | undefined;
     let number = 0;
     try {
       for (let text = await reader.next(); text !== undefined; text = await reader.next()) {
@@ -62,7 +62,7 @@ export async function* readFileLines(
           : undefined;
         const times = new BigInt64Array(bounds.count);
         reader.timestamper.fill(text, bounds, times);
-        const { hasFoundTimestamp } = reader.timestamper;
+        const { hasFoundTimestamp, labels } = reader.timestamper;
         const lines = toLines(file.name, rowTexts(text, bounds), times, {
           number,
           firstLines,
@@ -78,11 +78,11 @@ export async function* readFileLines(
         if (file.formatWarning !== undefined)
           yield selected.map((line) => ({ ...line, isUnknownFormat: true }));
         else if (reader.records !== undefined) yield withRecords(selected, reader.records);
-        else if (reader.timestamper.labels.hasPieces && !reader.isMultiline)
-          yield records.add(selected);
-        else yield [...records.finish(), ...selected];
+        else if (labels.hasPieces && !reader.isMultiline)
+          yield (records ??= new RecordMarker(labels.state.isTimed === true)).add(selected);
+        else yield [...(records?.finish() ?? []), ...selected];
       }
-      const rest = records.finish();
+      const rest = records?.finish() ?? [];
       if (rest.length > 0) yield rest;
       file.done(reader);
     } finally {

@@ -110,6 +110,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "cmd/e2e/recorded-api.test.ts",
   "cmd/e2e/recorded-boltdb.test.ts",
   "cmd/e2e/recorded-pushes.test.ts",
+  "cmd/e2e/records.test.ts",
   "cmd/e2e/s3.test.ts",
   "cmd/e2e/secrets.test.ts",
   "cmd/e2e/shutdown-store-outage.test.ts",

@@ -8,7 +8,6 @@ import { UNDECIDED } from "../../lib/bytes/scan-kernel.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { STEP_MARKERS, WRAPPERS } from "../../lib/log-format/formats.ts";
 import { messageLevel } from "../../lib/log-format/message-level.ts";
-import type { TimedRecord } from "../../lib/log-format/timed-record.ts";
 import {
   DOCKER_START,
   JSON_PREFIX,
@@ -48,8 +47,8 @@ export interface LabelState {
   readonly records?: RecordFormat | undefined;
   /** Whether the log's records start with a time, so that other lines continue them. */
   readonly isTimed?: boolean;
-  /** The record that is open at the start of the current buffer. */
-  readonly openRecord?: TimedRecord | undefined;
+  /** The lines of the record that is open at the start of the current buffer. */
+  readonly openLines?: readonly string[];
 }
 
 /**
@@ -92,8 +91,7 @@ export class LineLabels {
 
   /** Whether lines can be pieces of records. The lines of CI jobs and of exports stand alone. */
   get hasPieces(): boolean {
-    const { isTimed, hasSteps, records } = this.state;
-    return isTimed === true && !hasSteps && records === undefined;
+    return !this.state.hasSteps && this.state.records === undefined;
   }
 
   /** Updates the open steps to the end of a buffer. Call it before processing the next buffer. */
@@ -101,11 +99,12 @@ export class LineLabels {
     if (this.state.hasSteps)
       this.state = { ...this.state, steps: stepsAfter(this.state.steps, fromUtf8(text)) };
     const finder = this.#findPieces(text);
-    if (finder !== undefined) this.state = { ...this.state, openRecord: finder.finish() };
+    if (finder !== undefined) this.state = { ...this.state, openLines: finder.finish() };
   }
 
   #findPieces(text: Uint8Array): PieceFinder | undefined {
-    return this.hasPieces ? new PieceFinder(text, this.state.openRecord) : undefined;
+    const { isTimed = false, openLines } = this.state;
+    return this.hasPieces ? new PieceFinder(text, isTimed, openLines) : undefined;
   }
 
   /**
@@ -133,8 +132,7 @@ export class LineLabels {
         scannedTo = rows.ends[row]!;
       }
       const unwrapped = withStep(unwrap(line), steps);
-      let pieceLevel = pieces?.findPieceLevel(line, rows.starts[row]!);
-      if (pieceLevel === "" && messageLevel(unwrapped.message) !== "") pieceLevel = "unknown";
+      const pieceLevel = findPieceLevel(pieces, line, rows.starts[row]!, unwrapped);
       visit(unwrapped, row, records && readRecord(line, records), pieceLevel);
     }
   }
@@ -157,11 +155,9 @@ export class LineLabels {
     };
     const { starts, ends, count } = rows;
     const readLevel = createJsonLevelReader(text);
-    const { hasSteps, records } = this.state;
     if (
-      hasSteps ||
-      this.hasPieces ||
-      records !== undefined ||
+      !this.hasPieces ||
+      this.state.isTimed ||
       count === 0 ||
       readLevel(starts[0]!, ends[0]!) === undefined
     ) {
@@ -171,11 +167,14 @@ export class LineLabels {
     // Fast path: JSON lines have no prefix, so their levels can be read from the raw bytes.
     const codes = scanJsonLevels(text, rows)?.subarray(0, 2 * count);
     if (codes !== undefined && !codes.includes(UNDECIDED)) return levelColumn(codes);
+    const pieces = this.#findPieces(text);
     for (let row = 0; row < count; row++) {
       const code = codes?.[2 * row] ?? UNDECIDED;
       const level = code === UNDECIDED ? readLevel(starts[row]!, ends[row]!) : LEVEL_SYMBOLS[code];
       if (level === undefined) {
-        addRow(unwrap(fromUtf8(text, starts[row]!, ends[row]!)));
+        const line = fromUtf8(text, starts[row]!, ends[row]!);
+        const unwrapped = unwrap(line);
+        addRow(unwrapped, row, undefined, findPieceLevel(pieces, line, starts[row]!, unwrapped));
       } else {
         column.add(DETECTED_LEVEL, level);
         column.endRow();
@@ -183,6 +182,16 @@ export class LineLabels {
     }
     return column.build();
   }
+}
+
+function findPieceLevel(
+  pieces: PieceFinder | undefined,
+  line: string,
+  start: number,
+  { message }: Unwrapped,
+): string | undefined {
+  const level = pieces?.findPieceLevel(line, start);
+  return level === "" && messageLevel(message) !== "" ? "unknown" : level;
 }
 
 const LEVEL_SYMBOLS = [DETECTED_LEVEL, ...LEVELS];

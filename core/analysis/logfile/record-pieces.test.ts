@@ -2,8 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { SEPARATE_LINES, TIMED_RECORDS } from "../../../fixtures/traces/records.ts";
+import { RECORDED_TRACES } from "../../../fixtures/traces/traces.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
+import { lineLevel } from "../../lib/log-format/line-level.ts";
 import { isErrorLevel, messageLevel } from "../../lib/log-format/message-level.ts";
+import { RecordGrouper } from "../../lib/log-format/record-grouper.ts";
 import { LineLabels } from "./line-labels.ts";
 import { LineBounds } from "./line-splitter.ts";
 import { hasTimedRecords, RecordPieces } from "./record-pieces.ts";
@@ -17,48 +20,78 @@ const WRAPPERS = {
     JSON.stringify({ log: isLast ? `${text}\n` : text, stream, time: TIME }),
 };
 
+const wrappers = fc.constantFrom((text: string) => text, WRAPPERS.cri, WRAPPERS.docker);
+const choices = fc.infiniteStream(fc.nat(3));
+
+/** Also checks that reading selected lines, in buffers of any size, gives each the same level. */
+function countErrors(
+  texts: string[],
+  wrap: (text: string) => string,
+  isTimed: boolean,
+  choice: Iterator<number>,
+) {
+  const lines = texts.map((text) => wrap(text));
+  const pieces = new RecordPieces(isTimed);
+  const isError = lines.map((line, row) =>
+    isErrorLevel(pieces.add(line) ?? messageLevel(texts[row]!)),
+  );
+  const labels = new LineLabels({ probedBytes: 0, hasSteps: false, steps: [], isTimed });
+  for (let first = 0, end = 0; first < lines.length; first = end) {
+    end = Math.min(lines.length, first + 1 + 6 ** choice.next().value);
+    const text = utf8(`${lines.slice(first, end).join("\n")}\n`);
+    const bounds = new LineBounds();
+    bounds.split(text);
+    const rows = new Uint32Array(bounds.count)
+      .map((_, row) => row)
+      .filter(() => choice.next().value > 1);
+    bounds.keep(rows);
+    // The state is copied, as it is for another thread.
+    new LineLabels(structuredClone(labels.state)).read(text, bounds, ({ message }, row, _, level) =>
+      assert.equal(
+        isErrorLevel(level ?? messageLevel(message)),
+        isError[first + rows[row]!],
+        message,
+      ),
+    );
+    labels.advancePast(text);
+  }
+  return isError.filter(Boolean).length;
+}
+
 test("a record is one error, whichever lines are selected and wherever a buffer ends", () => {
   const records = fc.array(fc.constantFrom(...TIMED_RECORDS, ...SEPARATE_LINES), { minLength: 1 });
-  const wrappers = fc.constantFrom((text: string) => text, WRAPPERS.cri, WRAPPERS.docker);
-  const choices = fc.infiniteStream(fc.nat(3));
   fc.assert(
     fc.property(records, wrappers, choices, (list, wrap, choice) => {
       const texts = list.flatMap(({ text }) => text.split("\n"));
-      const lines = texts.map((text) => wrap(text));
-      const pieces = new RecordPieces(undefined);
-      const isError = lines.map((line, row) =>
-        isErrorLevel(pieces.add(line) ?? messageLevel(texts[row]!)),
-      );
       assert.equal(
-        isError.filter(Boolean).length,
+        countErrors(texts, wrap, true, choice),
         list.filter(({ level }) => isErrorLevel(level)).length,
       );
-
-      const labels = new LineLabels({ probedBytes: 0, hasSteps: false, steps: [], isTimed: true });
-      for (let first = 0, end = 0; first < lines.length; first = end) {
-        end = Math.min(lines.length, first + 1 + 4 * choice.next().value);
-        const text = utf8(`${lines.slice(first, end).join("\n")}\n`);
-        const bounds = new LineBounds();
-        bounds.split(text);
-        const rows = new Uint32Array(bounds.count)
-          .map((_, row) => row)
-          .filter(() => choice.next().value > 1);
-        bounds.keep(rows);
-        // The state is copied, as it is for another thread.
-        new LineLabels(structuredClone(labels.state)).read(
-          text,
-          bounds,
-          ({ message }, row, _, level) =>
-            assert.equal(
-              isErrorLevel(level ?? messageLevel(message)),
-              isError[first + rows[row]!],
-              message,
-            ),
-        );
-        labels.advancePast(text);
-      }
     }),
     { seed: 1, numRuns: 200 },
+  );
+});
+
+test("a stack trace without a time counts as many errors as the collector stores for it", () => {
+  const others = fc.constantFrom(
+    ["2026-03-02 09:00:00 INFO served"],
+    ['{"level":"info","msg":"served"}'],
+    ["listening on port 8080"],
+    Array.from({ length: 60 }, (_, row) => `copied file ${row}`),
+  );
+  const events = fc.array(fc.tuple(others, fc.constantFrom(...RECORDED_TRACES)), { minLength: 1 });
+  fc.assert(
+    fc.property(events, wrappers, fc.boolean(), choices, (list, wrap, isTimed, choice) => {
+      const texts = list.flatMap(([other, { lines }]) => [...other, ...lines]);
+      let stored = 0;
+      const collector = new RecordGrouper<string>((lines) => {
+        if (isErrorLevel(lineLevel(lines.join("\n").trim()))) stored++;
+      }, isTimed);
+      for (const text of texts) collector.add(text, text);
+      collector.flush();
+      assert.equal(countErrors(texts, wrap, isTimed, choice), stored);
+    }),
+    { seed: 1, numRuns: 300 },
   );
 });
 
@@ -76,11 +109,11 @@ test("the parts of a container's long lines are joined, however the file is read
       maxLength: 3,
     }),
   });
-  const wrappers = fc.constantFrom(WRAPPERS.cri, WRAPPERS.docker);
+  const runtimes = fc.constantFrom(WRAPPERS.cri, WRAPPERS.docker);
   await fc.assert(
     fc.asyncProperty(
       fc.array(line),
-      wrappers,
+      runtimes,
       fc.integer({ min: 100, max: 50_000 }),
       async (list, wrap, size) => {
         const lines = list.map(({ stream, parts }) => ({

@@ -1,16 +1,27 @@
 /**
  * Finds the lines of a log file that continue a record, such as the frames of a stack trace. They
- * stay lines of their own, but get no level, so that a record is counted once.
+ * stay lines of their own, but only one line of a record has its level, so that it is counted once.
+ *
+ * The records are those that the collector joins. A line is judged by the lines before it alone,
+ * so the result does not depend on where a buffer ends.
  */
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { CRI_LINE } from "../../lib/log-format/container-lines.ts";
-import { normalizeLine } from "../../lib/log-format/stack-trace.ts";
+import { lineLevel } from "../../lib/log-format/line-level.ts";
+import {
+  continuationLevel,
+  isErrorLevel,
+  MAX_SEARCHED_LINES,
+} from "../../lib/log-format/message-level.ts";
+import { RecordGrouper } from "../../lib/log-format/record-grouper.ts";
+import { MAX_UNDECIDED_LINES, normalizeLine } from "../../lib/log-format/stack-trace.ts";
 import {
   continueRecord,
   openRecord,
   startsWithTime,
   type TimedRecord,
 } from "../../lib/log-format/timed-record.ts";
+import { findSyntax, isFrame, isRecord } from "../../lib/log-format/trace-syntax.ts";
 import { dockerMessage } from "../../lib/log-format/unwrap.ts";
 
 const NEWLINE = 10;
@@ -21,47 +32,93 @@ const MAX_SHARE_OUTSIDE = 0.25;
 /** Whether most of a log's first lines belong to records that start with a time. */
 export function hasTimedRecords(head: Uint8Array): boolean {
   const lines = fromUtf8(head, 0, Math.min(head.length, SAMPLE_BYTES)).trimEnd().split("\n");
-  const pieces = new RecordPieces(undefined);
+  let record: TimedRecord | string | undefined;
   let outside = 0;
-  for (const line of lines) {
-    pieces.add(line);
-    if (!pieces.isInRecord) outside++;
+  for (const text of lines.map(readProgramText)) {
+    if (startsWithTime(text)) record = text;
+    else if (record !== undefined)
+      record = continueRecord(typeof record === "string" ? openRecord(record) : record, text);
+    if (record === undefined) outside++;
   }
   return outside <= MAX_SHARE_OUTSIDE * lines.length;
 }
 
+interface Line {
+  readonly text: string;
+  /** What `RecordPieces.add` returned for the line. */
+  pieceLevel: string | undefined;
+}
+
 /** Follows the records through consecutive lines. */
 export class RecordPieces {
+  readonly #isTimed: boolean;
+  readonly #grouper: RecordGrouper<Line>;
   /** Most records have one line, so the first is only analysed when a second one arrives. */
-  #record: TimedRecord | string | undefined;
+  #firstText: string | undefined;
+  /** The lines that the grouper has not emitted. */
+  readonly #pending: Line[] = [];
+  /** The first line of the last record that had a piece, and that record's level so far. */
+  #known: { readonly first: Line; readonly level: string } | undefined;
 
-  constructor(record: TimedRecord | undefined) {
-    this.#record = record;
+  /** `openLines` are those of another instance, whose work this one continues. */
+  constructor(isTimed: boolean, openLines: readonly string[] = []) {
+    this.#isTimed = isTimed;
+    this.#grouper = new RecordGrouper((group) => this.#pending.splice(0, group.length), isTimed);
+    for (const text of openLines) this.#addText(text);
   }
 
-  get isInRecord(): boolean {
-    return this.#record !== undefined;
-  }
-
-  get record(): TimedRecord | undefined {
-    return typeof this.#record === "string" ? openRecord(this.#record) : this.#record;
+  /** The last lines that have a bearing on the next one. */
+  get openLines(): string[] {
+    return this.#firstText === undefined
+      ? this.#pending.map(({ text }) => text)
+      : [this.#firstText];
   }
 
   /**
    * Takes the next line, and returns undefined unless it continues a record. For a piece, returns
-   * the level that it gives to a record without one, or else "".
+   * the record's level if no earlier line has shown it, or else "".
    */
   add(line: string): string | undefined {
-    const text = readProgramText(line);
-    if (startsWithTime(text)) {
-      this.#record = text;
+    return this.#addText(readProgramText(line));
+  }
+
+  #addText(text: string): string | undefined {
+    if (startsRecord(text, this.#isTimed)) {
+      if (this.#pending.length > 0) this.#grouper.flush();
+      this.#firstText = text;
       return undefined;
     }
-    const before = this.record;
-    const after = before && continueRecord(before, text);
-    this.#record = after;
-    if (after === undefined) return undefined;
-    return after.level === before!.level ? "" : after.level;
+    if (this.#firstText !== undefined) this.#group(this.#firstText);
+    this.#firstText = undefined;
+    const line = this.#group(text);
+    const record = this.#grouper.getOpenRecord();
+    if (record.length > 1) line.pieceLevel = this.#findPieceLevel(record);
+    return line.pieceLevel;
+  }
+
+  #group(text: string): Line {
+    const line = { text, pieceLevel: undefined };
+    this.#pending.push(line);
+    this.#grouper.add(line, text);
+    return line;
+  }
+
+  #findPieceLevel(record: readonly Line[]): string {
+    const first = record[0]!;
+    if (this.#known?.first === first) {
+      if (this.#known.level !== "" || record.length > MAX_SEARCHED_LINES) return "";
+      this.#known = { first, level: continuationLevel(record.at(-1)!.text) };
+      return this.#known.level;
+    }
+    const found = lineLevel(record.map(({ text }) => text).join("\n"));
+    const level = found === "unknown" ? "" : found;
+    this.#known = { first, level };
+    // A trace is recognised after its first lines, which have kept the levels of their own words.
+    const isShown = record.slice(0, -1).some(({ text, pieceLevel }) => {
+      const shown = pieceLevel ?? lineLevel(text);
+      return shown === level || isErrorLevel(shown);
+    });
+    return isShown ? "" : level;
   }
 }
 
@@ -71,48 +128,64 @@ export class RecordPieces {
  */
 export class PieceFinder {
   readonly #text: Uint8Array;
-  readonly #pieces: RecordPieces;
+  readonly #isTimed: boolean;
+  #pieces: RecordPieces;
   /** The start of the first line that `#pieces` has not seen. */
   #offset = 0;
 
-  /** `record` is the one that is open at the start of the buffer. */
-  constructor(text: Uint8Array, record: TimedRecord | undefined) {
+  /** `openLines` is what `finish` returned for the buffer before. */
+  constructor(text: Uint8Array, isTimed: boolean, openLines: readonly string[] | undefined) {
     this.#text = text;
-    this.#pieces = new RecordPieces(record);
+    this.#isTimed = isTimed;
+    this.#pieces = new RecordPieces(isTimed, openLines);
   }
 
   /** Returns what `RecordPieces.add` does for this line, which starts at `start`. */
   findPieceLevel(line: string, start: number): string | undefined {
     // A row of several lines is a whole record already.
-    if (startsWithTime(readProgramText(line)) || line.includes("\n")) return undefined;
+    if (startsRecord(readProgramText(line), this.#isTimed) || line.includes("\n")) return undefined;
     this.#advanceTo(start);
     this.#offset = this.#findNextLine(start);
     return this.#pieces.add(line);
   }
 
-  /** Returns the record that is open at the end of the buffer. */
-  finish(): TimedRecord | undefined {
+  finish(): string[] {
     this.#advanceTo(this.#text.length);
-    return this.#pieces.record;
+    return this.#pieces.openLines;
   }
 
   #advanceTo(end: number): void {
-    const text = this.#text;
-    let start = end;
-    while (start > this.#offset) {
-      const stop = start;
-      start = stop < 2 ? 0 : text.lastIndexOf(NEWLINE, stop - 2) + 1;
-      if (startsWithTime(readProgramText(fromUtf8(text, start, stop)))) break;
-    }
+    let start = this.#findFreshStart(end);
+    if (start > this.#offset) this.#pieces = new RecordPieces(this.#isTimed);
     for (let next = start; start < end; start = next) {
       next = this.#findNextLine(start);
-      this.#pieces.add(fromUtf8(text, start, next));
+      this.#pieces.add(fromUtf8(this.#text, start, next));
     }
+  }
+
+  /** Returns the start of a line before which nothing has a bearing on the line at `end`. */
+  #findFreshStart(end: number): number {
+    let start = end;
+    // A trace spans only so many lines that are neither indented nor its frames.
+    for (let plainLines = 0; start > this.#offset && plainLines <= MAX_UNDECIDED_LINES + 2; ) {
+      const stop = start;
+      start = stop < 2 ? 0 : this.#text.lastIndexOf(NEWLINE, stop - 2) + 1;
+      const text = readProgramText(fromUtf8(this.#text, start, stop));
+      if (startsRecord(text, this.#isTimed)) break;
+      if (this.#isTimed || isFrame(text) || findSyntax(text)) plainLines = 0;
+      else if (/^\S/.test(text)) plainLines++;
+    }
+    return start;
   }
 
   #findNextLine(start: number): number {
     return this.#text.indexOf(NEWLINE, start) + 1 || this.#text.length;
   }
+}
+
+/** Whether a line starts a record, whatever precedes it. */
+function startsRecord(text: string, isTimed: boolean): boolean {
+  return isTimed ? startsWithTime(text) : isRecord(text);
 }
 
 /** A container runtime puts a time before every line, which says nothing about records. */

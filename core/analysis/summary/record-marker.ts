@@ -1,12 +1,16 @@
-/** Marks the lines of a file that continue a record, and gives its first line the whole text. */
+/** Marks the lines of a file that continue a record, and gives the others the whole text. */
 import { MAX_TRACE_LINES } from "../../lib/log-format/stack-trace.ts";
 import { RecordPieces } from "../logfile/record-pieces.ts";
 import type { SummaryLine } from "./summarizer.ts";
 
 export class RecordMarker {
-  readonly #pieces = new RecordPieces(undefined);
+  readonly #pieces: RecordPieces;
   /** The lines of the last record, which the next batch may continue. */
   #open: SummaryLine[] = [];
+
+  constructor(isTimed: boolean) {
+    this.#pieces = new RecordPieces(isTimed);
+  }
 
   /** Returns the lines of the records that have ended, in order. */
   add(lines: readonly SummaryLine[]): SummaryLine[] {
@@ -29,9 +33,9 @@ export class RecordMarker {
 
   #moveTo(ended: SummaryLine[]): void {
     const lines = this.#open;
-    if (lines.length > 1)
-      lines[0] = { ...lines[0]!, record: lines.map(({ line }) => line).join("\n") };
-    for (const line of lines) ended.push(line);
+    const record = lines.length > 1 ? lines.map(({ line }) => line).join("\n") : undefined;
+    for (const line of lines)
+      ended.push(record === undefined || line.isPiece ? line : { ...line, record });
     lines.length = 0;
   }
 }

@@ -48,9 +48,9 @@ export interface SummaryLine {
   readonly timeMs: number | undefined;
   /** The log level stored with the line, if any. */
   readonly level?: string | undefined;
-  /** Set if the line continues a record, which is counted by its first line. */
+  /** Set if the line continues a record, which another of its lines counts for. */
   readonly isPiece?: boolean;
-  /** The text of the whole record, if further lines continue this one. */
+  /** The text of the whole record, if it has several lines. */
   readonly record?: string;
 }
 

@@ -352,6 +352,17 @@ const PHP_LEVELS: Readonly<Record<string, string>> = {
   Deprecated: "warn",
   Notice: "info",
 };
+/** PostgreSQL's severities. The translations are those of its message catalogues. */
+const POSTGRES_LEVELS: ReadonlyMap<string, string> = new Map(
+  Object.entries({
+    debug: "DEBUG",
+    info: "LOG INFO NOTICE DETAIL HINT QUERY CONTEXT LOCATION STATEMENT",
+    warn: "WARNING WARNUNG ATTENTION ATTENZIONE VARNING ПРЕДУПРЕЖДЕНИЕ ПОПЕРЕДЖЕННЯ 警告 경고",
+    error: "ERROR FEHLER ERREUR ERRORE FEL ОШИБКА ПОМИЛКА 错误 錯誤 오류",
+    fatal:
+      "FATAL FATALE FATALT ВАЖНО ФАТАЛЬНО 致命错误 致命錯誤 치명적오류 PANIC PANIK PANICO ПАНИКА ПАНІКА 灾难性错误 嚴重錯誤 손상",
+  }).flatMap(([level, names]) => names.split(" ").map((name) => [name, level] as const)),
+);
 const byLetter = (code: string) => LEVEL_BY_LETTER[code];
 /** A syslog priority is the facility times 8, plus the severity. */
 const byPriority = (code: string) => LEVEL_BY_SYSLOG_SEVERITY[Number(code) % 8];
@@ -495,9 +506,10 @@ export const LEVEL_FORMATS: readonly LevelFormat[] = [
     name: "PostgreSQL",
     // The prefix is configurable, and usually starts with the time and its zone. DETAIL and the
     // like explain the message before them, which alone carries the severity.
-    pattern:
-      /^(?:\d{4}-\d\d-\d\d [\d:.]{8,12} (?!INFO|WARN|ERR|DEBUG|TRACE|FATAL|CRIT)[A-Z+-][A-Z\d]{1,4}[ :].{0,160}?)?\b(DEBUG|LOG|INFO|NOTICE|WARNING|ERROR|FATAL|PANIC|DETAIL|HINT|QUERY|CONTEXT|LOCATION|STATEMENT): {2}\S/,
-    level: (code) => (code === "PANIC" ? "fatal" : (LEVEL_NAMES.get(code.toLowerCase()) ?? "info")),
+    pattern: new RegExp(
+      String.raw`^(?:\d{4}-\d\d-\d\d [\d:.]{8,12} (?!INFO|WARN|ERR|DEBUG|TRACE|FATAL|CRIT)[A-Z+-][A-Z\d]{1,4}(?:[ :].{0,160}?)?\W)?(${[...POSTGRES_LEVELS.keys()].join("|")}): {2}\S`,
+    ),
+    level: (code) => POSTGRES_LEVELS.get(code),
     sample: ["2024-05-14 09:30:07.123 UTC [27] a@b LOG:  statement: SELECT error", "info"],
   },
   {

@@ -75,6 +75,12 @@ const EXCEPTION =
 const NODE_CRASH = /^\S+:\d+\r?\n.*\r?\n\s*\^/;
 /** A frame of the JVM or of Node, which shows an exception whatever its name is. */
 const FRAME = /^\s{1,40}at [^\d\s].{0,400}\.\w+:\d/;
+/**
+ * Matches the time that PM2 or `docker logs --timestamps` has put before a frame. PM2's time ends in
+ * a colon, and is also matched before the properties that Node prints below the frames.
+ */
+export const STAMPED_DETAIL =
+  /^\d{4}-\d\d-\d\d[T ][\d:.]{8,18}(?:Z| ?[+-]\d\d:?\d\d)?(?::? (?=(?: {2,}|\t)(?:at \S+(?: |$)|\.\.\. \d))|: (?= {2,}(?:[\w'[\]()]+: (?:.*[,'{[\d]|true|false)|[}\]],?)$|\}$))/;
 /** A line that begins with its level, as loggers without timestamps and compilers print it. */
 export const LEVEL_FIRST =
   /^(?:\[?(?:TRACE|DEBUG|INFO|NOTICE|WARN(?:ING)?|ERROR|SEVERE|CRITICAL|FATAL)(?:[:\] \t]|$)|(?:info|warn|warning|error|fatal|fail|crit|dbug): |npm (?:ERR!|error|WARN|warn) )/;
@@ -82,7 +88,7 @@ export const LEVEL_FIRST =
 const STRUCTURED = /^(?:\s*\{|[\w.]+=\S)/;
 const ESCAPED_COLOUR = /\\u001[bB]\[[\d;]*m/g;
 /** Only this many lines of a message are searched for its level. */
-const MAX_SEARCHED_LINES = 50;
+export const MAX_SEARCHED_LINES = 50;
 const ERROR_LEVELS: ReadonlySet<string> = new Set(["error", "critical", "fatal"]);
 /** A 5xx status in an access log, in Gin's log, or in a field such as `status` or `statusCode`. */
 const SERVER_ERROR =
@@ -128,7 +134,7 @@ function multilineLevel(message: string): string {
 
 /** Returns the level that a later line gives to a message whose first line has none, or "". */
 export function continuationLevel(line: string): string {
-  if (FRAME.test(line)) return "error";
+  if (FRAME.test(line.replace(STAMPED_DETAIL, ""))) return "error";
   const level = messageLevel(line);
   return isErrorLevel(level) || LEVEL_FIRST.test(line) ? level : "";
 }
@@ -232,7 +238,9 @@ function guessLevelFromWords(message: string): string {
     // A summary such as `0 error` or `0 warning` reports no problem.
     const isZeroCount = !isCapitals && /^[ew]/.test(level) && /(?:^|\s)0 $/.test(before);
     const isStackTrace = level === "trace" && /stack $/i.test(before);
-    if (isInUrl || isZeroCount || isStackTrace) continue;
+    // Runtimes quote the line of code that failed, besides the exception.
+    const isCode = before.endsWith("throw ") || (before.endsWith("new ") && after[0] === "(");
+    if (isInUrl || isZeroCount || isStackTrace || isCode) continue;
     const isTag = before.endsWith("[") && /^ *\]/.test(after);
     if (isTag || (isCapitals && after[0] !== "=")) return level;
     // In `[Debug Thread]` and `trace=1`, the word is a name and probably not the level.

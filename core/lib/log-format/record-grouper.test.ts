@@ -84,6 +84,10 @@ test("programs that mark levels in their own way are understood", () => {
     "[10:00:00] [Server thread/WARN]: Can't keep up": "warn",
     "2026-03-02 10:00:00 UTC:10.0.0.1(5):a@b:[27]:FATAL:  no info": "fatal",
     "2026-03-02 10:00:00.123 CET [27] STATEMENT:  SELECT error FROM jobs": "info",
+    "2026-03-02 10:00:00.123 CET [27] FEHLER:  no info": "error",
+    "2026-03-02 10:00:00 MSK ВАЖНО:  no info": "fatal",
+    "2026-03-02 10:00:00.123 CST [27] 致命错误:  no info": "fatal",
+    "    throw new Error(reason);": "unknown",
     "2026-03-02 10:00:00.123 ERROR db said LOG:  restarting": "error",
     '[02-Mar-2026 10:00:00] WARNING: [pool www] child 7 said into stderr: "NOTICE: PHP message: PHP Parse error:  x"':
       "fatal",

@@ -23,8 +23,11 @@ export class RecordGrouper<T> {
    * without times does not make it positive, and so swallows no line.
    */
   #timedLead = 0;
+  readonly #isTimed: boolean | undefined;
 
-  constructor(emit: (group: readonly T[]) => void) {
+  /** Without `isTimed`, the recent lines decide whether the stream's records start with a time. */
+  constructor(emit: (group: readonly T[]) => void, isTimed?: boolean) {
+    this.#isTimed = isTimed;
     this.#emit = emit;
     this.#traces = new StackTraceGrouper(emit);
   }
@@ -42,11 +45,16 @@ export class RecordGrouper<T> {
     this.#endRecord();
     const lead = this.#timedLead + (hasTime ? 1 : -1);
     this.#timedLead = Math.min(MAX_TIMED_LEAD, Math.max(MIN_TIMED_LEAD, lead));
-    if (hasTime && lead > 0) {
+    if (hasTime && (this.#isTimed ?? lead > 0)) {
       this.#traces.flush();
       this.#items = [item];
       this.#firstLine = text;
     } else this.#traces.add(item, text, followsPause);
+  }
+
+  /** Returns the lines so far of the record that the last line belongs to, or none if that is unknown. */
+  getOpenRecord(): readonly T[] {
+    return this.#items.length > 0 ? this.#items : this.#traces.getOpenTrace();
   }
 
   /** Emits everything. The next line starts a record. */

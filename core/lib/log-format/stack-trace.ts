@@ -2,9 +2,12 @@
  * Finds the stack traces among the consecutive lines of one stream. A trace includes the warning or
  * error with which a logger printed it.
  */
+import { STAMPED_DETAIL } from "./message-level.ts";
 import {
+  AT_FRAMES,
   findSyntax,
   introduces,
+  isException,
   isFrame,
   isRecord,
   mayStartTrace,
@@ -15,7 +18,7 @@ import {
 /** A trace is continued in a new group after this many lines. Java prints up to 1,024 frames. */
 export const MAX_TRACE_LINES = 2000;
 /** The longest message between an exception's name and its frames. */
-const MAX_UNDECIDED_LINES = 50;
+export const MAX_UNDECIDED_LINES = 50;
 /** Only this much of each end of a line is matched, which bounds the time for a line. */
 const MATCHED_CHARS = 300;
 const COLOR = /\x1b\[[\d;]*m/g;
@@ -42,6 +45,18 @@ export class StackTraceGrouper<T> {
     this.#add({ item, text: normalizeLine(line), followsPause });
   }
 
+  /**
+   * Returns the lines so far of the trace that the last line belongs to, for a reader that cannot
+   * wait for later lines. An exception is taken for the start of a trace before its frames arrive.
+   */
+  getOpenTrace(): readonly T[] {
+    const last = this.#undecided.at(-1);
+    if (last === undefined) return this.#trace?.items ?? [];
+    if (!isException(last.text)) return [];
+    const start = findTraceStart(AT_FRAMES, this.#undecided, last);
+    return this.#undecided.slice(start).map(({ item }) => item);
+  }
+
   /** Emits everything. The next line starts afresh. */
   flush(): void {
     this.#endTrace();
@@ -64,13 +79,7 @@ export class StackTraceGrouper<T> {
   }
 
   #startTrace(syntax: TraceSyntax, line: Line<T>): void {
-    const before = this.#undecided.map(({ text }) => text);
-    const start = syntax.findStart(before, line.text);
-    const first = this.#undecided[start] ?? line;
-    // Spring Boot leaves a blank line between its message and the exception.
-    const record = before[start - 1] === "" ? start - 2 : start - 1;
-    const isIntroduced = !first.followsPause && introduces(before[record] ?? "", first.text);
-    this.#release(isIntroduced ? record : start);
+    this.#release(findTraceStart(syntax, this.#undecided, line));
     const items = [...this.#undecided.splice(0), line].map(({ item }) => item);
     this.#trace = { read: syntax.createReader(line.text), items, previous: line.text };
   }
@@ -106,6 +115,20 @@ export class StackTraceGrouper<T> {
   }
 }
 
+/** Returns the index in `lines` at which the trace that `evidence` proves starts. */
+function findTraceStart<T>(
+  syntax: TraceSyntax,
+  lines: readonly Line<T>[],
+  evidence: Line<T>,
+): number {
+  const before = lines.map(({ text }) => text);
+  const start = syntax.findStart(before, evidence.text);
+  const first = lines[start] ?? evidence;
+  // Spring Boot leaves a blank line between its message and the exception.
+  const record = before[start - 1] === "" ? start - 2 : start - 1;
+  return !first.followsPause && introduces(before[record] ?? "", first.text) ? record : start;
+}
+
 /** Returns the traces of several lines, each from `start` up to but excluding `end`. */
 export function findStackTraces(lines: readonly string[]): { start: number; end: number }[] {
   const traces: { start: number; end: number }[] = [];
@@ -122,11 +145,12 @@ export function isStackFrame(line: string): boolean {
   return isFrame(normalizeLine(line));
 }
 
-/** Returns the part of a line that decides its place in a record, without colour codes. */
+/** Returns the part of a line that decides its place in a record, without colour codes or an added time. */
 export function normalizeLine(line: string): string {
   const ends =
     line.length > 2 * MATCHED_CHARS
       ? line.slice(0, MATCHED_CHARS) + line.slice(-MATCHED_CHARS)
       : line;
-  return (ends.includes("\x1b") ? ends.replace(COLOR, "") : ends).trimEnd();
+  const text = (ends.includes("\x1b") ? ends.replace(COLOR, "") : ends).trimEnd();
+  return text.replace(STAMPED_DETAIL, "");
 }

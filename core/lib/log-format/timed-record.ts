@@ -49,6 +49,8 @@ const CRASH =
 /** The JVM and .NET announce an uncaught exception, so one that starts a line was logged. */
 const LOGGED_EXCEPTION = /^(?:[\w$]+\.)+[\w$]*(?:Error|Exception|Throwable)\b/;
 const FAILURE_WORD = /error|exception|\bfail/i;
+/** Drivers quote a database's message, which starts with its severity. */
+const DATABASE_ERROR = /^(?:ERROR|FATAL): {1,2}\S/;
 /** Indented text, or data such as a response body. */
 const DETAIL = /^(?! {2}\+ Exception Group)(?:[\s{}[\]"<]|$)/;
 
@@ -70,6 +72,7 @@ export function openRecord(line: string): TimedRecord {
 /** Returns the record with one more line that has no time first, or undefined if it has ended. */
 export function continueRecord(record: TimedRecord, line: string): TimedRecord | undefined {
   if (record.awaitsMessage) return openRecord(line);
+  if (isErrorLevel(record.level) && DATABASE_ERROR.test(line)) return record;
   if (LEVEL_FIRST.test(line) || CRASH.test(line)) return undefined;
   if (OTHER_RECORD.test(line) || FAILURE_REPORT.test(line)) return undefined;
   if (record.isFailure && record.level !== "") return record;

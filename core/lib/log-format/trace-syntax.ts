@@ -44,7 +44,7 @@ const OMITTED_FRAMES =
 const CAUSE = /^\s*(?:Caused by: |Suppressed: |Wrapped by: |---> |Emitted 'error' event )/;
 
 /** Java and other JVM languages, Node and .NET: the exception, then indented `at` frames. */
-const AT_FRAMES: TraceSyntax = {
+export const AT_FRAMES: TraceSyntax = {
   evidence: AT_FRAME,
   findStart(before) {
     const start = findException(before);
@@ -240,7 +240,7 @@ function findException(before: readonly string[]): number {
 }
 
 /** MyBatis and Spring quote other exceptions in a message, in lines that start with `#` or `;`. */
-function isException(line: string): boolean {
+export function isException(line: string): boolean {
   return !/^[\s#;]/.test(line) && EXCEPTION.test(line);
 }
 
