@@ -121,6 +121,20 @@ test("the printed link gives a cookie that outlasts a restart, while the link do
     });
   }));
 
+test("collected logs stay private after a start without --collect", () =>
+  inFolder(async (cwd) => {
+    await withCollector(cwd, async () => {});
+    const server = await startServer(["--data-dir", "data"], { cwd, env: { HOME: cwd } });
+    try {
+      const url = server.url + QUERY_PATH;
+      assert.equal((await sendRequest(url, { headers: PROXIED })).status, 401);
+      const { text } = await sendRequest(url, { authorization: bearer(readToken(cwd)) });
+      assert.match(text, /hunter2/);
+    } finally {
+      await server.stop();
+    }
+  }));
+
 test("commands find the credential, and send it only to the server's own address", () =>
   inFolder(async (cwd) => {
     await withCollector(cwd, async ({ url }) => {

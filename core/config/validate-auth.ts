@@ -82,18 +82,6 @@ export function hasAuthentication(config: Config): boolean {
   );
 }
 
-/**
- * Reports whether only the server's own account may read. Collected logs are often private to that
- * account, so this is the case with `--collect`, unless the configuration says who else may read.
- */
-export function isOwnerOnly(config: Config): boolean {
-  return (
-    config.list("collect.sources").length > 0 &&
-    !hasAuthentication(config) &&
-    config.text(CLIENT_AUTH) !== "RequireAndVerifyClientCert"
-  );
-}
-
 export function hasClusterSecret(config: Config): boolean {
   return CLUSTER_SECRETS.some((key) => config.text(key) !== "");
 }

@@ -16,14 +16,11 @@ import { Keyring } from "../../../core/cluster/memberlist/keyring.ts";
 import { ClusterSecret, MEMBER_HEADER } from "../../../core/cluster/rpc/cluster-secret.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { splitTargets } from "../../../core/config/targets.ts";
-import {
-  hasAuthentication,
-  hasClusterSecret,
-  isOwnerOnly,
-} from "../../../core/config/validate-auth.ts";
+import { hasAuthentication, hasClusterSecret } from "../../../core/config/validate-auth.ts";
 import { toHex } from "../../../core/lib/bytes/text.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
 import { runtime } from "../../platform/runtime.ts";
+import { isOwnerOnly } from "./owner-only.ts";
 
 export interface ClusterAuth {
   /** Returns the headers that authenticate an outgoing call to another member. */

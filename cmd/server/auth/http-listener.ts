@@ -13,7 +13,7 @@ import { assertTls, type HandshakeErrorHandler } from "../../../adapters/runtime
 import { MEMBER_HEADER } from "../../../core/cluster/rpc/cluster-secret.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { ListenerBlock } from "../../../core/config/tls.ts";
-import { hasAuthentication, isOwnerOnly } from "../../../core/config/validate-auth.ts";
+import { hasAuthentication } from "../../../core/config/validate-auth.ts";
 import { toHex } from "../../../core/lib/bytes/text.ts";
 import { isLoopback, parseNetwork } from "../../../core/lib/net/addresses.ts";
 import type { HttpListener, ListenOptions } from "../../../core/ports/http-server.ts";
@@ -40,6 +40,7 @@ import { CredentialLoader } from "./credentials.ts";
 import { describeTlsSettings, isTlsEnabled, readListenerTls } from "./listener-tls.ts";
 import { openOidc } from "./oidc.ts";
 import { OwnerAccess } from "./owner-access.ts";
+import { isOwnerOnly } from "./owner-only.ts";
 import { passwords } from "./passwords.ts";
 import { RpcCaller } from "./rpc-caller.ts";
 

@@ -6,11 +6,7 @@
 
 import type { Config } from "../../../core/config/config.ts";
 import { rolesOf, splitTargets } from "../../../core/config/targets.ts";
-import {
-  hasAuthentication,
-  hasClusterSecret,
-  isOwnerOnly,
-} from "../../../core/config/validate-auth.ts";
+import { hasAuthentication, hasClusterSecret } from "../../../core/config/validate-auth.ts";
 import { isLoopback } from "../../../core/lib/net/addresses.ts";
 import { RING_KEYS, type RingName } from "../../../core/ports/ring.ts";
 import { findRingBackend, sharesRings } from "../../../core/server/settings/ring-settings.ts";
@@ -22,6 +18,7 @@ import {
   hasGrpcMtls,
   lacksClusterSecret,
 } from "./cluster-auth.ts";
+import { isOwnerOnly } from "./owner-only.ts";
 
 export interface OpenPort {
   readonly protocol: "HTTP" | "gRPC" | "gossip";

@@ -9,7 +9,7 @@
  */
 
 import { createHash, timingSafeEqual } from "node:crypto";
-import { join, resolve } from "node:path";
+import { dirname } from "node:path";
 import { parse, serialize } from "hono/utils/cookie";
 import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
 import { getPeer } from "../../../adapters/runtime/bun/serve-tls.ts";
@@ -26,6 +26,7 @@ import { registerLocalServer } from "../../client/local-servers.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { MIN_TOKEN_LENGTH } from "./credentials.ts";
+import { getOwnerTokenPath } from "./owner-only.ts";
 import { RpcCaller } from "./rpc-caller.ts";
 import { isFromOwnAccount } from "./socket-owner.ts";
 
@@ -40,8 +41,8 @@ export class OwnerAccess implements Owner {
   #url: URL | undefined;
 
   static async open(config: Config): Promise<OwnerAccess> {
-    const folder = resolve(config.text("common.path_prefix"), "collect");
-    const path = join(folder, "token");
+    const path = getOwnerTokenPath(config);
+    const folder = dirname(path);
     return new OwnerAccess(await withKeysInError(path, () => readOrCreateToken(folder)), path);
   }
 

@@ -193,6 +193,18 @@ test("a throttled address can use only the cached passwords of users it has auth
   assert.equal(await authenticate(bert), "user bert");
 });
 
+test("guesses at a cached password are limited and logged while the address is throttled", async () => {
+  const { authenticate, clock, logLines } = await setup();
+  const anna = basicAuthHeader("anna", "open sesame");
+  await authenticate(anna);
+  for (let guess = 0; guess < 40; guess++) await authenticate(basicAuthHeader("anna", `${guess}`));
+  assert.equal(await authenticate(anna), "throttled");
+  assert.equal(await authenticate(anna, { peer: "8.8.8.8" }), "user anna");
+  assert.equal(logLines.filter((line) => line.includes("too many guesses")).length, 1);
+  await clock.advance(60_000);
+  assert.equal(await authenticate(anna), "user anna");
+});
+
 test("failures are logged without the credentials", async () => {
   const { authenticate, logLines } = await setup();
   await authenticate(basicAuthHeader("anna", "hunter2"));

@@ -67,11 +67,15 @@ const REJECTION_LOG_INTERVAL_MS = 60_000;
 
 const MAX_KNOWN_CLIENTS = 10_000;
 
+/** A throttled address gets this many times its failures as guesses at a cached password. */
+const GUESS_FACTOR = 10;
+
 export class Authenticator {
   #settings: AuthenticatorSettings;
   readonly #deps: AuthenticatorDeps;
   #passwords: PasswordVerifier;
   readonly #throttle: Throttle;
+  readonly #guessThrottle: Throttle;
   readonly #logThrottle: Throttle;
   /** The pairs of address and user that have authenticated by password, least recent first. */
   readonly #knownClients = new Set<string>();
@@ -81,6 +85,8 @@ export class Authenticator {
     this.#deps = deps;
     this.#passwords = createPasswordVerifier(settings, deps);
     this.#throttle = new Throttle(settings.throttle, deps.clock);
+    const maxFailures = GUESS_FACTOR * settings.throttle.maxFailures;
+    this.#guessThrottle = new Throttle({ ...settings.throttle, maxFailures }, deps.clock);
     const oncePerInterval = { maxFailures: 1, windowMs: REJECTION_LOG_INTERVAL_MS };
     this.#logThrottle = new Throttle(oncePerInterval, deps.clock);
   }
@@ -184,9 +190,12 @@ export class Authenticator {
     const cachedUser = await this.#passwords.verifyCached(name, password);
     // Valid clients behind a throttled address keep working. The address must have authenticated as
     // this user before, or any address could test guesses against the cache without limit.
-    const isExempt = cachedUser !== undefined && this.#knownClients.has(client);
+    const isExempt = this.#knownClients.has(client) && this.#guessThrottle.waitMs(client) === 0;
     const waitMs = this.#throttle.waitMs(peer);
-    if (waitMs > 0 && !isExempt) return { kind: "throttled", waitMs };
+    if (waitMs > 0 && (!isExempt || cachedUser === undefined)) {
+      if (isExempt) this.#countGuess(client, peer, name);
+      return { kind: "throttled", waitMs };
+    }
     const user = cachedUser ?? (await this.#passwords.verify(name, password));
     if (user !== undefined) {
       this.#rememberClient(client);
@@ -194,6 +203,13 @@ export class Authenticator {
     }
     const reason = this.#passwords.hasUser(name) ? "wrong password" : "unknown user";
     return this.#reject(presented, peer, reason);
+  }
+
+  #countGuess(client: string, peer: string, user: string): void {
+    const failures = this.#guessThrottle.recordFailure(client);
+    if (this.#guessThrottle.waitMs(client) === 0) return;
+    const fields = { peer, kind: "basic", user, why: "too many guesses while throttled", failures };
+    this.#deps.logger.log("warn", "sign-in refused", fields, AT_EVERY_LEVEL);
   }
 
   #rememberClient(client: string): void {
