@@ -41,15 +41,17 @@ export function resolveTarget(
 
 /**
  * Relabels an entry that carries its own labels, as in syslog. Returns undefined if the rules drop
- * the entry or leave it without labels.
+ * the entry, or if they leave it without labels and there is no `fallback`.
  */
 export function relabelEntry(
   labels: TargetLabels,
   rules: readonly RelabelRule[],
+  fallback?: LabelSet,
 ): LabelSet | undefined {
   const result = relabel(labels, rules);
-  const visible = result && dropInternalLabels(result);
-  return visible?.labels.length ? visible : undefined;
+  if (result === undefined) return undefined;
+  const visible = dropInternalLabels(result);
+  return visible.labels.length > 0 ? visible : fallback;
 }
 
 export function sanitizeLabelName(text: string): string {

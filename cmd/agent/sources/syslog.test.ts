@@ -167,6 +167,25 @@ test("text without a priority is kept, and continues the message before it", () 
     assert.deepEqual(times, [1767323045_000_000_000n, 1767323045_000_000_001n]);
   }));
 
+test("a message that no rule gives a label is kept under the job's name", () =>
+  withHarness(async ({ withAgent, expectLines, server }) => {
+    const source = `syslog: {listen_address: "127.0.0.1:0"}
+  relabel_configs:
+  - {source_labels: [__syslog_message_app_name], regex: noise, action: drop}
+  - {source_labels: [__syslog_message_hostname], target_label: host}`;
+    await withAgent(
+      async (running) => {
+        const socket = connect(Number(getListenAddress(running).split(":")[1]), "127.0.0.1");
+        socket.end(
+          "<14>1 - - noise - - - dropped\n<14>1 - - - - - - nameless\n<14>1 - a - - - - named\n",
+        );
+        await expectLines("nameless", "named");
+      },
+      { source },
+    );
+    assert.deepEqual(server.received("job="), ["nameless"]);
+  }));
+
 test("with a CA, a sender without a certificate is rejected", { skip: WITHOUT_OPENSSL }, () =>
   withHarness(async ({ folder, withAgent, expectLines }) => {
     const { ca, ...keyPair } = writeCertificates(folder);

@@ -10,7 +10,7 @@ import { type AddressInfo, createServer, isIPv6, type Socket } from "node:net";
 import { createServer as createTlsServer, type TlsOptions } from "node:tls";
 import { asMillis, asString } from "../../../core/agent/config/values.ts";
 import { Entry } from "../../../core/agent/entry.ts";
-import type { LabelSet } from "../../../core/agent/label-set.ts";
+import { LabelSet } from "../../../core/agent/label-set.ts";
 import { SyslogFrames } from "../../../core/agent/sources/syslog-frames.ts";
 import {
   parseSyslog,
@@ -107,6 +107,8 @@ function createMessageHandlers({ job, scrape, processor, clock, meter }: JobSour
   const parseRfc3164Time = keepsTime
     ? createTimeParser("Jan _2 15:04:05", localZone(), clock)
     : () => undefined;
+  // A sender cannot be told that its message was dropped, and does not keep it.
+  const jobLabel = LabelSet.from([["job", scrape.jobName || "syslog"]]);
   const labelCache = new Map<string, LabelSet | undefined>();
   const processMessage = (message: SyslogMessage, text: string, senderLabels: readonly Label[]) => {
     const line = isOn("use_rfc5424_message") ? text : message.text;
@@ -121,7 +123,7 @@ function createMessageHandlers({ job, scrape, processor, clock, meter }: JobSour
     if (!labelCache.has(key))
       labelCache.set(
         key,
-        relabelEntry(new Map([...staticLabels, ...messageLabels]), scrape.relabel),
+        relabelEntry(new Map([...staticLabels, ...messageLabels]), scrape.relabel, jobLabel),
       );
     const labels = labelCache.get(key);
     if (labels === undefined || line === "") return;
