@@ -27,17 +27,18 @@ delete env.LOKITS_LAUNCHER;
 if (isShort && !mustWatchNpm && canReplaceProcess())
   process.execve(executable, [executable, ...bunArgs], env);
 
-const child = require("node:child_process").spawn(executable, bunArgs, {
-  stdio: "inherit",
-  // The program polls this PID to notice that the launcher has died.
-  env: { ...env, LOKITS_LAUNCHER: String(process.pid) },
-});
+// The handlers come first, or a signal could end this process and leave the child running.
 let isSignalled = false;
 const forwardSignal = (signal) => {
   isSignalled = true;
   child.kill(signal);
 };
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, forwardSignal);
+const child = require("node:child_process").spawn(executable, bunArgs, {
+  stdio: "inherit",
+  // The program polls this PID to notice that the launcher has died.
+  env: { ...env, LOKITS_LAUNCHER: String(process.pid) },
+});
 child.on("error", (error) => {
   console.error(`lokits: bun does not start: ${error.message}`);
   process.exit(1);
