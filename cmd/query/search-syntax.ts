@@ -10,12 +10,12 @@ import { translateForStreams } from "../../core/logql/search/stream-labels.ts";
 import { compileSearch } from "../../core/logql/search/translate.ts";
 import { BadRequest } from "../../core/model/errors.ts";
 import { ALL_STREAMS, type Matcher } from "../../core/model/matcher.ts";
-import { getField, getListField } from "../client/response.ts";
+import { getListField } from "../client/response.ts";
 import { expandAngleSelectors } from "../terminal/angle-selectors.ts";
 import { UsageError } from "../terminal/flags.ts";
 import type { Window } from "../terminal/time-flags.ts";
 import { buildWindowParams, openRemoteSource, type RemoteLocation } from "./remote-source.ts";
-import { type RemoteSource, tryParseQuery } from "./user-query.ts";
+import { buildUnlimitedQuery, type RemoteSource, tryParseQuery } from "./user-query.ts";
 
 /** Splits the text into LogQL and a search. Throws UsageError if the search is invalid. */
 export function parseSearchInput(text: string): SearchInput {
@@ -52,17 +52,24 @@ export async function translateForRemote(
   { window, signal }: { window: Window; signal?: AbortSignal },
 ): Promise<string> {
   let source: RemoteSource | undefined;
-  const get = async (route: string, query: string) => {
-    // The query that follows reads the same streams, and reports what is unreadable.
-    source ??= await openRemoteSource(location, { isStrict: false });
-    const params = await buildWindowParams(source, window);
-    params.set("query", query);
-    if (route === "query_range") params.set("limit", "1");
-    return await source.get(`/loki/api/v1/${route}`, params, signal);
+  // The query that follows reads the same streams, and reports what is unreadable.
+  const open = async () => (source ??= await openRemoteSource(location, { isStrict: false }));
+  const listLabelNames = async (matchers: readonly Matcher[]) => {
+    const opened = await open();
+    const params = await buildWindowParams(opened, window);
+    params.set("query", printMatchers(matchers));
+    return getListField<string>(await opened.get("/loki/api/v1/labels", params, signal), "data");
   };
-  const listLabelNames = async (matchers: readonly Matcher[]) =>
-    getListField<string>(await get("labels", printMatchers(matchers)), "data");
-  const hasLines = async (query: string) =>
-    getListField(getField(await get("query_range", query), "data"), "result").length > 0;
+  const hasLines = async (query: string) => {
+    const firstLine = {
+      ...buildUnlimitedQuery(query, window),
+      limit: 1,
+      ...(signal && { signal }),
+    };
+    const response = await (await open()).runQuery(firstLine);
+    if (response.kind === "lines")
+      for await (const batch of response.lines) if (batch.length > 0) return true;
+    return false;
+  };
   return await translateForStreams(input, listLabelNames, hasLines);
 }

@@ -52,6 +52,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "core/logql/search/search.test.ts",
   "cmd/cli/query/extensions.test.ts",
   "cmd/cli/query/flags-and-sources.test.ts",
+  "cmd/cli/query/hidden-field.test.ts",
   "cmd/cli/query/gate.test.ts",
   "cmd/cli/query/log-formats.test.ts",
   "cmd/cli/query/on-terminal.test.ts",

@@ -2,10 +2,20 @@
 import { splitInput } from "../../logql/search/input.ts";
 import { translateForStreams } from "../../logql/search/stream-labels.ts";
 import { BadRequest } from "../../model/errors.ts";
+import type { Matcher } from "../../model/matcher.ts";
+import { DAY_MS } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { QueryService } from "../../ports/query-service.ts";
 import type { Form } from "./form.ts";
 import { parseBounds } from "./params.ts";
+
+const FIRST_LINE = {
+  kind: "range",
+  stepMs: DAY_MS,
+  interval: 0n,
+  limit: 1,
+  direction: "backward",
+} as const;
 
 interface SearchRequest {
   readonly form: Form;
@@ -27,9 +37,14 @@ export async function translateSearchParameter(request: SearchRequest): Promise<
     isIncomplete = true;
   };
   const input = splitInput(form.get("search"));
-  const logql = await translateForStreams(input, (matchers) =>
-    execute((signal) => service.labelNames(tenants, { ...bounds, matchers, warn }, signal)),
-  );
+  const listLabelNames = (matchers: readonly Matcher[]) =>
+    execute((signal) => service.labelNames(tenants, { ...bounds, matchers, warn }, signal));
+  const hasLines = async (query: string) => {
+    const firstLine = service.prepare(tenants, { ...FIRST_LINE, ...bounds, query });
+    const { result } = await execute((signal) => firstLine.run(signal));
+    return result.kind === "streams" && result.streams.length > 0;
+  };
+  const logql = await translateForStreams(input, listLabelNames, hasLines);
   // Without the full list of labels, every field is looked for in the lines, which is only slower.
   return isIncomplete ? await translateForStreams(input, async () => []) : logql;
 }
