@@ -13,6 +13,6 @@ test("an old listing suffices until the ingesters that cover for it have changed
   await pods.run(pods.cluster.stop(pods.members[1]!));
   await assert.rejects(
     pods.query("metric"),
-    /the index was last refreshed 2 minutes ago[^(;]*(;|$)/,
+    /incomplete: the index was last refreshed 2 minutes ago[^(;]*\(affects lines up to /,
   );
 });
