@@ -44,7 +44,8 @@ const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
 const DAY = 24 * HOUR;
 
-export const LIMIT_TABLE = {
+// The annotated functions let the bundler leave both tables out of the web UI.
+export const LIMIT_TABLE = /* @__PURE__ */ (() => ({
   // Ingestion.
   ingestionRateBytes: limit("ingestion_rate_mb", "mebibytes", 4 * MB, {
     flag: "distributor.ingestion-rate-limit-mb",
@@ -344,9 +345,9 @@ export const LIMIT_TABLE = {
     description:
       "What delete requests do: `disabled`, `filter-only` (hide lines) or `filter-and-delete`",
   }),
-};
+}))();
 
-export const SHARD_STREAMS_TABLE = {
+export const SHARD_STREAMS_TABLE = /* @__PURE__ */ (() => ({
   enabled: limit("shard_streams.enabled", "bool", false, {
     flag: "shard-streams.enabled",
     description:
@@ -361,7 +362,7 @@ export const SHARD_STREAMS_TABLE = {
     description: "Target bytes per second for one shard",
     loki3Default: 1536 * KB,
   }),
-};
+}))();
 
 function limit<Type extends LimitType>(
   key: string,
