@@ -1,7 +1,12 @@
 /** Folds the lines of a stack trace that were sent as separate entries into one that reads from the top. */
 import { mayBeFrame, TraceLocator } from "../../../core/analysis/patterns/trace-locator.ts";
-import { isStackFrame } from "../../../core/lib/log-format/stack-trace.ts";
-import { isRecord, mayStartTrace } from "../../../core/lib/log-format/trace-syntax.ts";
+import { statedLevel } from "../../../core/lib/log-format/message-level.ts";
+import { isStackFrame, normalizeLine } from "../../../core/lib/log-format/stack-trace.ts";
+import {
+  isRecord,
+  mayStartTrace,
+  RUBY_EXCEPTION,
+} from "../../../core/lib/log-format/trace-syntax.ts";
 import { LEVEL_LABELS } from "../../../core/model/line-level.ts";
 import { groupBy } from "../../../core/model/maps.ts";
 import { type LabelMap, type Line, lineTimeMs } from "./line.ts";
@@ -15,9 +20,9 @@ const streamKeys = new WeakMap<LabelMap, string>();
 /** A trace this close to either end of its stream's loaded lines may still grow. */
 const EDGE_LINES = 50;
 const MAX_INTERRUPTION_LINES = 20;
-const CONTINUES_TRACE = /^(?:\s(?!.*Traceback)|Caused by: )/;
-/** Python prints the exception after the frames. */
-const PYTHON_EXCEPTION = /^[\w.]+(?:Error|Exception)(?::|$)/;
+const NAMES_EXCEPTION = /Error|Exception|Traceback|panic/;
+/** A syntax error starts with its frame, and Python prints the exception last. */
+const PYTHON_SYNTAX_ERROR = /^(?:Syntax|Indentation|Tab)Error: /;
 const finished = new WeakSet<Line>();
 
 /** The lines are in time order. A trace takes the place of its first line. */
@@ -36,31 +41,37 @@ export function foldTraces(lines: readonly Line[], isOldestFirst: boolean): read
 
 /** Leaves out the lines that other threads wrote in the middle of a trace. They stay rows of their own. */
 function withoutInterruptions(lines: readonly Line[]): Line[] {
+  const source = toStreamLines(lines);
   const interruptions = new Set<Line>();
-  for (let row = 1; row < lines.length; row++) {
-    const { text } = lines[row]!;
-    if (!CONTINUES_TRACE.test(text) && !PYTHON_EXCEPTION.test(text)) continue;
-    let start = row;
-    while (
-      start > 0 &&
-      row - start < MAX_INTERRUPTION_LINES &&
-      isBystander(lines[start - 1]!, lines[row]!)
-    )
-      start--;
-    const before = lines.slice(Math.max(0, start - 3), start).map((line) => line.text);
-    const endsPythonFrames =
-      /^\s/.test(before.at(-1) ?? "") && before.some((line) => line.includes('File "'));
-    if (start > 0 && (CONTINUES_TRACE.test(text) || endsPythonFrames))
-      for (const line of lines.slice(start, row)) interruptions.add(line);
+  // Examining every line would take too long, so only those near a frame are.
+  for (let frame = 0, examined = 0; frame < lines.length; frame++) {
+    if (!mayBeFrame(source, frame)) continue;
+    const end = Math.min(lines.length, frame + MAX_INTERRUPTION_LINES);
+    for (let row = Math.max(examined, frame - MAX_INTERRUPTION_LINES); row < end; row++)
+      if (isInterruption(lines, row)) interruptions.add(lines[row]!);
+    examined = end;
   }
   for (const line of interruptions) folds.delete(line);
   return lines.filter((line) => !interruptions.has(line));
 }
 
-/** An error may introduce the exception that follows it, but not a frame unless it names one. */
-function isBystander({ text }: Line, next: Line): boolean {
-  if (!isRecord(text) || /Error|Exception|panic/.test(text)) return false;
-  return !mayStartTrace(text) || isStackFrame(next.text);
+/** A logger's error may introduce the exception that follows it, but no other part of a trace. */
+function isInterruption(lines: readonly Line[], row: number): boolean {
+  const text = normalizeLine(lines[row]!.text);
+  if (!isRecord(text)) return false;
+  const next = findNextPlainText(lines, row);
+  // Ruby prints a cause exactly like a new exception, which is the more likely one here.
+  if (RUBY_EXCEPTION.test(next)) return false;
+  if (!mayStartTrace(text)) return true;
+  if (NAMES_EXCEPTION.test(text)) return false;
+  const isHarmless = ["trace", "debug", "info"].includes(statedLevel(text));
+  return isHarmless || (/^\s/.test(next) && isStackFrame(next));
+}
+
+/** Returns the next line that is not a logger's record, or "" if there is none nearby. */
+function findNextPlainText(lines: readonly Line[], row: number): string {
+  const following = lines.slice(row + 1, row + MAX_INTERRUPTION_LINES);
+  return following.find(({ text }) => !isRecord(normalizeLine(text)))?.text ?? "";
 }
 
 function foldStream(lines: readonly Line[]): void {
@@ -74,18 +85,22 @@ function foldStream(lines: readonly Line[]): void {
       continue;
     }
     const range = known || mayBeFrame(source, row) ? locator.find(row) : undefined;
-    // Frames without their exception, as a filter leaves them, stay as they are.
-    if (range === undefined || isStackFrame(lines[range.start]!.text)) {
+    const parts = range ? lines.slice(range.start, range.end) : [];
+    if (range === undefined || lacksException(parts)) {
       folds.delete(line);
       continue;
     }
-    const parts = lines.slice(range.start, range.end);
     const isSame = known?.parts?.[0] === parts[0] && known?.parts?.length === parts.length;
     const folded = isSame ? known : joinLines(parts);
     for (const part of parts) folds.set(part, folded);
     if (range.start > EDGE_LINES && range.end < lines.length - EDGE_LINES) finished.add(folded);
     row = range.end - 1;
   }
+}
+
+/** Frames without their exception, as a filter leaves them, stay as they are. */
+function lacksException(parts: readonly Line[]): boolean {
+  return isStackFrame(parts[0]!.text) && !PYTHON_SYNTAX_ERROR.test(parts.at(-1)!.text);
 }
 
 function joinLines(parts: readonly Line[]): Line {

@@ -89,6 +89,17 @@ test("the layouts of common loggers are one group each", () => {
   ]);
 });
 
+test("Pydantic's details and a syntax error without a heading are one group each", () => {
+  const traceback = 'Traceback (most recent call last):\n  File "a.py", line 9, in <module>';
+  assertGroups([
+    `${traceback}\npydantic_core._pydantic_core.ValidationError: 2 validation errors for Order\nsku\n  Field required [type=missing, input_value={}, input_type=dict]\n    For further information visit https://errors.pydantic.dev/2.5/v/missing\nitems.0.count\n  Value error, too few [type=value_error, input_value=0, input_type=int]`,
+    "Done",
+    `${traceback}\npydantic.error_wrappers.ValidationError: 1 validation error for Order\nsku\n  field required (type=value_error.missing)`,
+    '  File "/app/main.py", line 3\n    a b\n      ^\nSyntaxError: invalid syntax',
+    "Done",
+  ]);
+});
+
 test("an earlier error, or another thread's line between frames, stays a line of its own", () => {
   const error = "2026-01-02 03:04:05 ERROR payment declined";
   const frame = "\tat a.B.c(B.java:1)";

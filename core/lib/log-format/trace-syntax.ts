@@ -92,9 +92,12 @@ const PYTHON_CHAIN = /^(?:During handling of the above exception|The above excep
 const PYTHON_GROUP = /^ +[|+](?:[ -]|$)/;
 /** What database drivers add below an exception's message. */
 const SQL_DETAIL = /^(?:\[SQL: |\[parameters: |\(Background on this error|DETAIL: |LINE \d+: )/;
+/** What Pydantic prints below the name of each invalid field. */
+const VALIDATION_DETAIL = /^ {2}\S.* [[(]type=[\w.]+[,;)\]]|^ {4}For further information visit /;
 
 const PYTHON: TraceSyntax = {
-  evidence: TRACEBACK,
+  // A syntax error in the main file has no heading, and its only frame names no function.
+  evidence: new RegExp(`${TRACEBACK.source}|^ {2}File ".*", line \\d+$`),
   findStart: (before) => includeLast(before, /^(?:Exception (?:in thread|ignored) |Process \S+:$)/),
   createReader() {
     let isInFrames = true;
@@ -106,7 +109,8 @@ const PYTHON: TraceSyntax = {
       }
       if (PYTHON_GROUP.test(previous))
         return PYTHON_GROUP.test(line) && !line.startsWith("  + ") ? "part" : endUnlessBlank(line);
-      if (!isInFrames) return SQL_DETAIL.test(line) ? "part" : "undecided";
+      if (!isInFrames)
+        return SQL_DETAIL.test(line) || VALIDATION_DETAIL.test(line) ? "part" : "undecided";
       if (INDENTED.test(line)) return "part";
       isInFrames = false;
       return TYPE_NAME.test(line) && !isRecord(line) ? "part" : "end";
@@ -138,7 +142,7 @@ const GO: TraceSyntax = {
 
 const RUBY_FRAME = /^\s*(?:from )?(?:[\w-]+ \([\w.]+\) )?\S+:\d+:in [`']/;
 /** The innermost frame, followed by the message. */
-const RUBY_EXCEPTION = /^\S+:\d+:in [`'][^']*': /;
+export const RUBY_EXCEPTION = /^\S+:\d+:in [`'][^']*': /;
 
 const RUBY: TraceSyntax = {
   evidence: RUBY_FRAME,
