@@ -1,6 +1,7 @@
 /** Tests that the `outliers` route leads to exceptions, recurring errors and rare first messages. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { generateErrorSpike } from "../../../fixtures/error-spikes.ts";
 import { InMemoryServer, START, type TestLine } from "../../../fixtures/http/in-memory-server.ts";
 import { generateIncident, toStreams } from "../../../fixtures/incidents.ts";
 import { rounds } from "../../../fixtures/rounds.ts";
@@ -85,6 +86,20 @@ test("a split trace's exception is among the first three patterns in 90% of inci
     );
   }
   assert.ok(missedSeeds.length <= 0.1 * rounds(100), `${missedSeeds}`);
+});
+
+test("the cause of an error spike is the first row in 90% of incidents, despite a steady error", {
+  timeout: 600_000,
+}, async () => {
+  const missed: string[] = [];
+  for (let seed = 0; seed < rounds(100); seed++) {
+    const { streams, selection, cause } = generateErrorSpike(seed);
+    const server = await new InMemoryServer().start();
+    for (const { labels, lines } of streams) await server.push(labels, lines);
+    const [first] = (await analyze(server, selection.from, selection.to)).fields;
+    if (`${first?.name}=${first?.value}` !== cause) missed.push(`${seed}: ${cause}`);
+  }
+  assert.ok(missed.length <= 0.1 * rounds(100), `${missed}`);
 });
 
 for (const isJoined of [false, true]) {
