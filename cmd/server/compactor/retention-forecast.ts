@@ -2,6 +2,7 @@
  * Creates the HTTP route that forecasts how much stored data retention will delete, without
  * deleting anything. The web UI shows the forecast on its storage screen.
  */
+import type { LogSource } from "../../../core/ports/log-source.ts";
 import type { Route } from "../../../core/server/http/route.ts";
 import { listIndexLocations } from "../../../core/server/roles/compactor.ts";
 import { retentionRoutes } from "../../../core/server/routes/retention-routes.ts";
@@ -14,16 +15,20 @@ import type { AppSettings } from "../config.ts";
 export function createRetentionForecastRoutes(
   { loaded: { config }, schema, limits, http }: AppSettings,
   buckets: Buckets,
+  unflushed: LogSource | undefined,
 ): Route[] {
   // The forecast uses the compactor's settings, except those for delete requests.
   const { deletes: _, ...compactionSettings } = compactorSettings(config);
-  const forecast = createRetentionForecast({
-    ...runtime,
-    ...compactionSettings,
-    locations: listIndexLocations(buckets),
-    schema,
-    tenantLimits: limits,
-  });
+  const forecast = createRetentionForecast(
+    {
+      ...runtime,
+      ...compactionSettings,
+      locations: listIndexLocations(buckets),
+      schema,
+      tenantLimits: limits,
+    },
+    unflushed,
+  );
   const readFreeDiskBytes = async () => (await buckets.all.at(-1)!.measureDisk?.())?.free;
   return retentionRoutes({ forecast, freeBytes: readFreeDiskBytes, limits, settings: http });
 }

@@ -115,7 +115,7 @@ export function httpModule(
         deletes: hasRole("querier") || hasRole("compactor") ? deletes.instance : undefined,
         rings: createRingPages(config, rings),
         retentionRoutes: hasRole("compactor")
-          ? createRetentionForecastRoutes(settings, buckets)
+          ? createRetentionForecastRoutes(settings, buckets, ingester?.source)
           : [],
       };
       return startHttpServer(settings, serverDeps, signal);

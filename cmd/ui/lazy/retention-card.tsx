@@ -1,5 +1,6 @@
 /** Shows the size of the store, the retention policy, and a preview of what would expire next. */
 import { useState } from "preact/hooks";
+import { printBinarySize } from "../../../core/lib/go/byte-size.ts";
 import { getJson } from "../state/api.ts";
 import { settingToEnable } from "../state/session.ts";
 import { fetchDailyBytes, type RemovalStats, type Retention } from "../state/storage.ts";
@@ -16,8 +17,11 @@ const useRetention = (query: string) =>
   useAsync((signal) => getJson<Retention>(`loki/api/v1/retention?${query}`, signal), []);
 const formatPeriod = (seconds: number) =>
   seconds > 0 ? formatDuration(1000 * seconds) : "forever";
+/** `retention_size: 10GB` means 10 GiB, so the sizes that are compared with it are binary too. */
 const formatOptionalBytes = (bytes: number | undefined) =>
-  bytes !== undefined && formatBytes(bytes);
+  bytes !== undefined && printBinarySize(bytes);
+const PREVIEW_PERIODS = { "24h": "24 hours", "7d": "7 days", "30d": "30 days" };
+type PreviewPeriod = keyof typeof PREVIEW_PERIODS;
 
 export function RetentionCard() {
   const policy = useRetention("");
@@ -31,14 +35,26 @@ export function RetentionCard() {
     [],
   ).value;
   // Each click changes the preview's key, which remounts and reloads it.
-  const [previewCount, setPreviewCount] = useState(0);
+  const [preview, setPreview] = useState<{ period: PreviewPeriod; key: number }>();
   const hasRetention = policy.value?.enabled || Boolean(policy.value?.retention_size);
   return (
     <Card
       title="Retention"
       actions={
         hasRetention && (
-          <Button onClick={() => setPreviewCount(previewCount + 1)}>Expiring in 24 hours</Button>
+          <>
+            <small>Expiring in</small>
+            {(["24h", "7d", "30d"] as const).map((period) => (
+              <Button
+                key={period}
+                name={`Expiring in ${PREVIEW_PERIODS[period]}`}
+                pressed={period === preview?.period}
+                onClick={() => setPreview({ period, key: (preview?.key ?? 0) + 1 })}
+              >
+                {PREVIEW_PERIODS[period]}
+              </Button>
+            ))}
+          </>
         )
       }
     >
@@ -63,7 +79,7 @@ export function RetentionCard() {
             )}
             {enabled && period_seconds > 0 && Boolean(dailyBytes) && (
               <p>
-                At {formatOptionalBytes(dailyBytes)} per day, the projected size after{" "}
+                At {formatBytes(dailyBytes!)} per day, the projected size after{" "}
                 {formatPeriod(period_seconds)} is{" "}
                 <b>{formatBytes((dailyBytes! * period_seconds) / 86_400)}</b> before compression.
               </p>
@@ -84,17 +100,24 @@ export function RetentionCard() {
           </>
         )}
       </AsyncContent>
-      {previewCount > 0 && <Preview key={previewCount} />}
+      {preview && <Preview key={preview.key} period={preview.period} />}
     </Card>
   );
 }
 
-function Preview() {
+function Preview({ period }: { period: PreviewPeriod }) {
   return (
-    <AsyncContent result={useRetention("preview=24h")}>
-      {({ would_go: expiring, if_confirmed: expiringIfConfirmed }) => (
+    <AsyncContent result={useRetention(`preview=${period}`)}>
+      {({ would_go: expiring, if_confirmed: expiringIfConfirmed, unflushed_lines: unflushed }) => (
         <>
-          <RemovalTable removal={expiring!} when="within 24 hours" />
+          <RemovalTable removal={expiring!} when={`within ${PREVIEW_PERIODS[period]}`} />
+          {unflushed !== 0 && (
+            <p>
+              {unflushed === undefined
+                ? "Lines that the ingesters have not stored yet are not counted."
+                : `About ${pluralize(unflushed, "line")} in the server's memory will expire too.`}
+            </p>
+          )}
           {expiringIfConfirmed!.chunks > 0 && (
             <RemovalTable removal={expiringIfConfirmed!} when="once the new rules are confirmed" />
           )}
@@ -114,7 +137,9 @@ function RemovalTable({
   return (
     <>
       <h3 aria-live="polite">
-        {chunks === 0 ? "Nothing" : `${pluralize(lines, "line")} in ${pluralize(chunks, "chunk")}`}{" "}
+        {chunks === 0
+          ? "No stored line"
+          : `${pluralize(lines, "line")} in ${pluralize(chunks, "chunk")}`}{" "}
         will expire {when}
       </h3>
       {chunks > 0 && (

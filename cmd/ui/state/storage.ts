@@ -42,6 +42,8 @@ export interface Retention {
   readonly would_go?: RemovalStats;
   /** The data that would expire once the pending changes are confirmed. */
   readonly if_confirmed?: RemovalStats;
+  /** The expiring lines that are not stored yet, if this process has an ingester. */
+  readonly unflushed_lines?: number;
   readonly sizes?: { tenant_bytes: number; store_bytes?: number; free_bytes?: number };
 }
 

@@ -60,6 +60,7 @@ export function retentionRoutes({
       ...(preview && {
         would_go: formatRemovalReport(preview.removals),
         if_confirmed: formatRemovalReport(preview.unconfirmed),
+        unflushed_lines: preview.unflushedLines,
       }),
       ...(params.get("sizes") === "true" && { sizes: await sizes(tenant, call) }),
     };
@@ -94,7 +95,7 @@ export function retentionRoutes({
       ],
       responses: {
         200: jsonResponseDoc(
-          "A period of 0 is for ever. `waiting` are changes that need `retention_confirm`. `preview` adds `would_go` and `if_confirmed`: chunks, lines and bytes, also by stream and day. Where there are tenants, `store_bytes` and `free_bytes` need admin permission for all tenants.",
+          "A period of 0 is for ever. `waiting` are changes that need `retention_confirm`. `preview` adds `would_go` and `if_confirmed`: chunks, lines and bytes, also by stream and day. A process with an ingester adds `unflushed_lines`, an estimate of the expiring lines that it has not stored yet. Where there are tenants, `store_bytes` and `free_bytes` need admin permission for all tenants.",
           '{"enabled":true,"period_seconds":2592000,"streams":[],"retention_size":0,"waiting":[],"sizes":{"tenant_bytes":5100,"store_bytes":9000,"free_bytes":8000000}}',
         ),
         400: textResponseDoc("`preview` is not a duration."),

@@ -5,6 +5,8 @@
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
+import { msToNs } from "../../model/time.ts";
+import type { LogSource, StreamVolume } from "../../ports/log-source.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { NOOP_METER } from "../../ports/meter.ts";
 import type { PassOptions } from "./pass.ts";
@@ -33,6 +35,8 @@ export interface Preview {
   readonly removals: RemovalReport;
   /** The additional data that it would remove if a shortened retention were confirmed. */
   readonly unconfirmed: RemovalReport;
+  /** An estimate of the expiring lines that are not stored yet. Absent without a local ingester. */
+  readonly unflushedLines?: number | undefined;
 }
 
 const MAX_PREVIEW_STREAMS = 20;
@@ -45,6 +49,7 @@ const MAX_LISTING_TTL_MS = 900_000;
 
 export function createRetentionForecast(
   passOptions: Omit<PassOptions, "logger" | "meter" | "deletes">,
+  unflushed?: Pick<LogSource, "volume">,
 ): RetentionForecast {
   // A forecast must not appear as a real run in logs or metrics.
   const options = { ...passOptions, logger: NOOP_LOGGER, meter: NOOP_METER, dryRun: true };
@@ -69,6 +74,22 @@ export function createRetentionForecast(
       folders,
     };
     return folders;
+  }
+
+  async function countUnflushedLines(tenant: Tenant, aheadMs: number, signal: AbortSignal) {
+    if (unflushed === undefined) return undefined;
+    const deps = { ...options, store: options.locations.at(-1)!.objects, preview: { aheadMs } };
+    const cutoffs = (await planRetention(new Set([tenant]), retention, deps)).enforced(tenant);
+    const listBefore = async (ms: number) =>
+      ms > 0
+        ? await unflushed.volume({ tenant, matchers: [], from: 0n, through: msToNs(ms), signal })
+        : [];
+    const getCutoffMs = ({ stream }: StreamVolume) => cutoffs.forStream(stream.labels);
+    let lines = 0;
+    for (const cutoffMs of new Set((await listBefore(cutoffs.latestMs)).map(getCutoffMs)))
+      for (const volume of await listBefore(cutoffMs))
+        if (getCutoffMs(volume) === cutoffMs) lines += volume.entries;
+    return Math.round(lines);
   }
 
   return {
@@ -99,6 +120,7 @@ export function createRetentionForecast(
       return {
         removals: toReport(report?.removals),
         unconfirmed: toReport(report?.withheldRemovals),
+        unflushedLines: await countUnflushedLines(tenant, aheadMs, signal),
       };
     },
     async measureUsage(tenant, signal) {
