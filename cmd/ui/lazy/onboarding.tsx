@@ -53,8 +53,14 @@ export function FirstUse() {
 }
 
 export function TestLineButton() {
-  if (hasMultipleTenants() || !hasAccess("write"))
-    return <p class="muted">To send a test line, select a single tenant that you can write to.</p>;
+  if (hasMultipleTenants())
+    return <p class="muted">To send a test line, select a single tenant.</p>;
+  if (!hasAccess("write"))
+    return (
+      <p class="muted">
+        To send a test line, you need the permission <code>write</code>.
+      </p>
+    );
   return (
     <Button className="main" icon="play" onClick={sendTestLine}>
       Send a test line

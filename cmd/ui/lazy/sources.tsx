@@ -28,8 +28,9 @@ export function Sources({ refreshCount }: { refreshCount: number }) {
         <Snippet name="the command" text="lokits serve --collect docker" />
       </>
     );
-  if (hasMultipleTenants() || session.value.selectors)
-    return <p class="muted">To see the sources, select one tenant that you can read in full.</p>;
+  if (session.value.selectors)
+    return <p class="muted">Only users who can read all streams see the sources.</p>;
+  if (hasMultipleTenants()) return <p class="muted">To see the sources, select a single tenant.</p>;
   return <SourceList refreshCount={refreshCount} />;
 }
 
