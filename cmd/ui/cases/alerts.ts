@@ -214,3 +214,30 @@ uiTest(
     await checkAccessibility(page, "no-receivers");
   },
 );
+
+uiTest(
+  "an edit survives a stray click and Back, and an empty group named .. can be deleted",
+  ({ page, user }) =>
+    inFolder(async (cwd) => {
+      const server = await startServer([], { cwd });
+      try {
+        const body = '{name: "..", rules: []}';
+        await fetch(`${server.url}/loki/api/v1/rules/tests`, { method: "POST", body });
+        await user.visit(`${server.url}/#screen=server`);
+        for (const name of ["Alerts", "Edit .."]) await user.activate(name);
+        await user.fill("Rule group as YAML", "edited");
+        await page.mouse.click(2, 2);
+        const question = page.waitForEvent("dialog");
+        await page.evaluate(() => history.back());
+        await (await question).dismiss();
+        await page.waitForURL(/screen=alerts/);
+        assert.equal(await page.locator("dialog textarea").inputValue(), "edited");
+        for (const name of ["Delete", "Delete the group"]) await user.activate(name);
+        await page.getByText("has no rules").waitFor({ state: "detached" });
+        await user.leave();
+      } finally {
+        await server.stop("SIGKILL");
+      }
+    }),
+  { usesNewTab: true },
+);

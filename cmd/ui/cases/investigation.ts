@@ -92,10 +92,7 @@ mouseAndKeyboardTest(
     if (!user.byKeyboard) await savePicture(page, "outliers", "dialog");
     if (!user.byKeyboard) await checkAccessibility(page, "difference");
     // A row opens the lines that it counted, which are those of the selected time.
-    const counted = await page
-      .locator("dialog tbody td[data-label=here]")
-      .first()
-      .getAttribute("title");
+    const counted = await page.locator("dialog tbody .count").first().innerText();
     await user.activate(page.locator("dialog tbody .entry").first());
     await user.waitForText(new RegExp(`^${counted}`), ".result-bar");
   },

@@ -8,50 +8,82 @@ import { formatHourMinute, MINUTE_MS, uiTest } from "../testing/fixture.ts";
 import { User } from "../testing/user.ts";
 
 async function readState(page: Page) {
-  await page.locator("main[data-phase=ready]").waitFor();
+  await page.locator("main[data-phase=ready]:not(:has(.pending))").waitFor();
   return {
     query: await page.locator("#query").inputValue(),
     time: await page.locator("#time").inputValue(),
+    // The rest of the status is the duration of the search.
+    count: (await page.locator(".result-bar > p").allTextContents()).join().split("·")[0],
     firstLine: await page.locator("#line-0").allTextContents(),
-    levels: await page.locator(".volume .legend label").allTextContents(),
+    legend: await page.locator(".volume .legend").allTextContents(),
   };
 }
 
-uiTest(
-  "after any sequence of actions, a fresh page on the same address shows the same",
-  async ({ page, user, open, endMs }) => {
-    const fresh = await page.context().newPage();
-    const random = new Random(1);
-    const minute = (before: number) => formatHourMinute(endMs - before * MINUTE_MS);
-    const click = async (selector: string) => {
-      const control = page.locator(selector).first();
-      if (await control.isVisible()) await control.click();
-    };
-    const actions = [
-      () => user.fill("Query", random.pick(['{app="payments"}', '{app="orders"} order']), "Enter"),
-      () => click(".side .value"),
-      () => click(".volume .legend input"),
-      () => user.pressKeys("Control+z"),
-      async () => {
-        await user.fill("Time", `${minute(random.int(30, 50))}-${minute(10)}`);
-        await user.activate("Run");
-      },
-      async () => void (page.url() !== firstUrl && (await page.goBack())),
-    ];
-    await open('{app="payments"}');
-    const firstUrl = page.url();
-    for (let step = 0; step < rounds(14); step++) {
-      await (actions[step] ?? random.pick(actions))();
-      await eventually(async () => {
-        await readState(page);
-        await new User(fresh, { byKeyboard: false }).visit(page.url());
-        await fresh.waitForLoadState("networkidle");
-        assert.deepEqual(await readState(page), await readState(fresh), `step ${step}`);
-      });
-    }
-  },
-  { usesNewTab: true },
-);
+for (let seed = 0; seed < rounds(2); seed++)
+  uiTest(
+    `after any sequence of actions, a fresh page on the same address shows the same, seed ${seed}`,
+    async ({ page, user, open, endMs }) => {
+      const fresh = await page.context().newPage();
+      const random = new Random(seed);
+      const minute = (before: number) => formatHourMinute(endMs - before * MINUTE_MS);
+      const click = async (selector: string) => {
+        const controls = page.locator(selector).filter({ visible: true });
+        const count = await controls.count();
+        if (count > 0) await controls.nth(random.int(0, count)).click();
+      };
+      const queries = ['{app="payments"}', '{app="checkout"} order', "app=web status>=500"];
+      const actions: Record<string, () => Promise<unknown>> = {
+        search: () => user.fill("Query", random.pick(queries), "Enter"),
+        async "type and click"() {
+          await user.fill("Query", `${await page.locator("#query").inputValue()} -word`, "Escape");
+          const hasValues = await page.locator(".side .value").first().isVisible();
+          await (hasValues ? click(".side .value") : user.activate("Run"));
+          await page.waitForURL(/-word/);
+        },
+        async "type a time"() {
+          await user.fill("Time", `${minute(random.int(30, 50))}-${minute(10)}`);
+          await user.activate("Run");
+        },
+        value: () => click(".side li button[title*='lines with']"),
+        level: () => click(".volume .legend :is(input, button)"),
+        async zoom() {
+          if (!(await page.locator(".bars").isVisible())) return;
+          await user.selectMinutes(20, 50);
+          await user.activate("Zoom");
+        },
+        "zoom out": () => click("button:text-is('Zoom out')"),
+        undo: () => user.pressKeys("Control+z"),
+        redo: () => user.pressKeys("Control+Shift+z"),
+        back: async () => page.url() !== firstUrl && (await page.goBack()),
+        forward: () => page.goForward(),
+        async refresh() {
+          await page.getByLabel("Refresh").selectOption("300");
+          await page.clock.fastForward(301_000);
+          await page.getByLabel("Refresh").selectOption("");
+        },
+      };
+      await page.clock.install();
+      await open(queries[0]!);
+      const firstUrl = page.url();
+      const played: string[] = [];
+      // Every action occurs once in each run, and undo and Back more often.
+      const remaining = [...Object.keys(actions), "value", "undo", "undo", "back"];
+      while (remaining.length > 0) {
+        played.push(...remaining.splice(random.int(0, remaining.length), 1));
+        await actions[played.at(-1)!]!();
+        let loadedUrl = "";
+        await eventually(async () => {
+          const state = await readState(page);
+          if (loadedUrl !== page.url())
+            await new User(fresh, { byKeyboard: false }).visit((loadedUrl = page.url()));
+          assert.deepEqual(state, await readState(fresh), played.join(", "));
+          // An action may still be translating its search.
+          assert.equal(page.url(), loadedUrl);
+        });
+      }
+    },
+    { usesNewTab: true },
+  );
 
 uiTest("a click keeps the typed words, and Run the typed time", async ({ page, user, open }) => {
   await open('{app="payments"}');
@@ -63,3 +95,46 @@ uiTest("a click keeps the typed words, and Run the typed time", async ({ page, u
   await user.activate("Run");
   await page.waitForURL(/from=now-2h/);
 });
+
+uiTest(
+  "typed text stays on another screen, and goes to History if Back replaces it",
+  async ({ page, user, open }) => {
+    await open('{app="payments"}');
+    await user.fill("Query", '{app="web"}', "Enter");
+    await page.waitForURL(/web/);
+    await user.fill("Query", "unfinished", "Escape");
+    for (const name of ["Server", "Search"]) await user.activate(name);
+    await user.waitForText("of 9,720 lines");
+    assert.equal(await page.locator("#query").inputValue(), "unfinished");
+    await page.evaluate(() => history.go(-3));
+    await user.waitForText(/^722 lines/, ".result-bar");
+    await user.activate("History");
+    await user.waitForText("unfinished", "dialog");
+  },
+  { usesNewTab: true },
+);
+
+uiTest(
+  "Refresh keeps the sidebar's ticks and text, and the level boxes outlast an empty result",
+  async ({ page, user, open }) => {
+    await page.clock.install();
+    await open('{app="checkout"}');
+    await user.fill("Filter fields", "level");
+    const tick = page.getByLabel("Select level error");
+    await tick.check();
+    await page.getByLabel("Refresh").selectOption("300");
+    await page.getByLabel("Refresh").focus();
+    await Promise.all([page.waitForRequest(/query_range/), page.clock.fastForward(301_000)]);
+    await user.waitForText("Apply filter (1)");
+    assert.ok(await tick.isChecked());
+    assert.equal(await page.getByLabel("Filter fields").inputValue(), "level");
+
+    await user.activate("Only error");
+    await user.waitForText(/^102 lines/, ".result-bar");
+    await page.locator(".legend.error input").click();
+    await user.waitForText("No matching lines");
+    await page.locator(".legend.error input:not(:checked)").click();
+    await user.waitForText(/^102 lines/, ".result-bar");
+  },
+  { usesNewTab: true },
+);

@@ -74,11 +74,55 @@ mouseAndKeyboardTest(
 );
 
 uiTest(
+  "a delete takes the search syntax, refuses what it cannot run, and is undone once",
+  async ({ page, user, open, url, endMs }) => {
+    const lines = ["level=error user=ann", "level=info user=ann", "level=error user=bob"];
+    await push(url, [createStream({ app: "cards-c" }, lines, endMs - 1)]);
+    await open("", { screen: "deletes" });
+    await user.activate("New delete");
+    await user.fill("Search or log query", '{app="cards-c"} | first 1');
+    await user.waitForText("A delete cannot use | first", "dialog");
+    await user.fill("Search or log query", "app=cards-c level=error user=ann");
+    await user.activate("Delete 1 line");
+    await user.waitForText("final at");
+    await open('{app="cards-c"}');
+    await user.waitForText(/^2 lines/, ".result-bar");
+    await user.activate("Deletes");
+    await page.getByText("Undo").dblclick();
+    await user.waitForText("Nothing has been deleted");
+    assert.equal(await page.locator(".error-message").count(), 0);
+  },
+);
+
+uiTest(
+  "the storage screen shows the size limit as configured, and unflushed lines that will expire",
+  ({ user }) =>
+    inFolder(async (cwd) => {
+      const flags = ["--retention=10d", "-compactor.retention-size=10GB"];
+      const server = await startServer(flags, { cwd });
+      try {
+        const endMs = Date.now() - 5 * 1440 * MINUTE_MS;
+        await push(server.url, [createStream({ app: "old" }, ["a", "b", "c"], endMs)]);
+        await user.visit(`${server.url}/#screen=storage`);
+        await user.waitForText("Size limit10 GiB");
+        await user.activate("Expiring in 24 hours");
+        await user.waitForText(/No stored line will expire within 24 hours$/, ".card");
+        await user.activate("Expiring in 7 days");
+        await user.waitForText("About 3 lines in the server's memory will expire");
+        await user.leave();
+      } finally {
+        await server.stop("SIGKILL");
+      }
+    }),
+  { usesNewTab: true },
+);
+
+uiTest(
   "a delete preview does not highlight the words of the last search",
   async ({ page, user, open }) => {
     await open("renewed", { screen: "deletes" });
     await user.activate("New delete");
-    await user.fill("Log query", SMALL_QUERY);
+    await user.fill("Search or log query", SMALL_QUERY);
     await user.waitForText("was renewed", "dialog li");
     assert.equal(await page.locator("mark").count(), 0);
   },

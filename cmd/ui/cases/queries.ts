@@ -70,7 +70,9 @@ uiTest(
     await user.activate(/^items/);
     await user.activate(page.getByTitle("Only lines with items 1"));
     assert.equal(await query.inputValue(), `${written} | json | items="1"`);
+    await user.waitForText(/^\d+ lines/, ".result-bar");
     await user.pressKeys(KEYS.editQuery, "Control+z");
+    await user.waitForText("1,000 of 1,338 lines");
     assert.equal(await query.inputValue(), written);
   },
 );

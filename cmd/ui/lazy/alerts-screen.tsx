@@ -83,7 +83,7 @@ function RulesCard({ refreshCount }: { refreshCount: Signal<number> }) {
   return (
     <Card title="Alerts and rules">
       <AsyncContent result={result}>
-        {({ rules, warnings }) => (
+        {({ rules, emptyGroups, warnings }) => (
           <>
             <ErrorMessage text={warnings.join("\n")} />
             {selectors && (
@@ -126,6 +126,18 @@ function RulesCard({ refreshCount }: { refreshCount: Signal<number> }) {
                 ))}
                 {rule.alerts?.[ALERTS_SHOWN] && (
                   <small>and {pluralize(rule.alerts.length - ALERTS_SHOWN, "more alert")}</small>
+                )}
+              </div>
+            ))}
+            {emptyGroups.map((group, index) => (
+              <div class="item row" key={index}>
+                <small class="grow">
+                  {abbreviate(`${group.namespace} / ${group.name}`)} has no rules.
+                </small>
+                {!explainReadOnlyRules(group.namespace) && (
+                  <Button name={`Edit ${group.name}`} onClick={() => (editedGroup.value = group)}>
+                    Edit
+                  </Button>
                 )}
               </div>
             ))}

@@ -197,7 +197,7 @@ function NewDelete({ close }: { close: () => void }) {
   return (
     <Dialog title="New delete" className="wide-dialog" close={close}>
       <label>
-        Log query{" "}
+        Search or log query{" "}
         <input
           class="mono"
           value={query.value}
@@ -223,6 +223,12 @@ function NewDelete({ close }: { close: () => void }) {
                 <b>{pluralize(previewed.count, "line")}</b> of {displayRange(previewed)}
                 {previewed.count > previewed.lines.length && "; the newest:"}
               </p>
+              {previewed.query !== query.value.trim() && (
+                <code class="muted">{abbreviate(previewed.query, 2000)}</code>
+              )}
+              {previewed.query.includes(ALL_LABEL) && (
+                <p class="warning">This deletes the matching lines of all streams.</p>
+              )}
               <LineExcerpt lines={previewed.lines} />
               {previewed.count > 0 && (
                 <div class="row">

@@ -2,6 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { closeDialog } from "../state/dialog.ts";
+import { hasUnsavedText, mayDiscardText } from "../state/view.ts";
 import { Button, Notice } from "../view/controls.tsx";
 
 interface DialogProps {
@@ -16,15 +17,15 @@ export function Dialog({ title, className, close = closeDialog, children }: Dial
   useLayoutEffect(() => {
     const dialog = container.current!;
     dialog.showModal();
-    return () => dialog.close();
+    return () => {
+      hasUnsavedText.value = false;
+      dialog.close();
+    };
   }, []);
   // A stray click must not discard what was typed. A longer text is also worth a question.
-  const editedField = useRef<Element | undefined>(undefined);
-  const closeAfterAsking = (event?: Event) => {
-    if (editedField.current?.matches("textarea") && !confirm("Discard your changes?"))
-      event?.preventDefault();
-    else close();
-  };
+  const isEdited = useRef(false);
+  const closeAfterAsking = (event?: Event) =>
+    mayDiscardText() ? close() : event?.preventDefault();
   return (
     <dialog
       ref={container}
@@ -32,10 +33,11 @@ export function Dialog({ title, className, close = closeDialog, children }: Dial
       aria-label={title}
       onCancel={closeAfterAsking}
       onInput={({ target }) => {
-        if ((target as Element).matches("textarea, input:not([type=checkbox], [type=search])"))
-          editedField.current = target as Element;
+        const field = target as Element;
+        isEdited.current ||= field.matches("textarea, input:not([type=checkbox], [type=search])");
+        if (field.matches("textarea")) hasUnsavedText.value = true;
       }}
-      onMouseDown={({ target }) => target === container.current && !editedField.current && close()}
+      onMouseDown={({ target }) => target === container.current && !isEdited.current && close()}
     >
       <div class="row title">
         <h2>{title}</h2>

@@ -2,10 +2,12 @@
 
 import type { FieldOutlier, PatternOutlier, SideCounts } from "../../../core/ports/analysis.ts";
 import { addFilter } from "../state/actions.ts";
-import type { Filter } from "../state/filter.ts";
+import { countLines } from "../state/counts.ts";
+import { applyFilter, type Filter } from "../state/filter.ts";
 import { fetchOutliers } from "../state/outliers.ts";
 import { SERVICE_LABELS } from "../state/overview.ts";
-import { formatSelector } from "../state/query-edit.ts";
+import { extractLogQuery, formatSelector } from "../state/query-edit.ts";
+import { activeSearch } from "../state/search.ts";
 import { hidePattern } from "../state/split-traces.ts";
 import { selectedBounds } from "../state/volume.ts";
 import { abbreviate } from "../text/escape.ts";
@@ -54,8 +56,8 @@ export function DifferenceDialog() {
                   totals={sample}
                 />
                 <small>
-                  Field values are counted in all lines, and patterns in a uniform sample of{" "}
-                  {formatCount(sample.lines + sample.baselineLines)}.
+                  The shares of patterns are those in a uniform sample of{" "}
+                  {pluralize(sample.lines + sample.baselineLines, "line")}.
                 </small>
               </>
             ) : (
@@ -95,20 +97,20 @@ function Differences({
                   <span class="muted">{row.prefix}</span> {abbreviate(row.text, 300)}
                 </code>
               </Button>
-              {row.note && <small> {abbreviate(row.note, 300)}</small>}
+              <small>
+                {" "}
+                <LineCount {...row} />
+                {row.note && ` · ${abbreviate(row.note, 300)}`}
+              </small>
             </td>
             <td class="share">
               <Meter share={here / largest} />
               <Meter share={elsewhere / largest} className="other" />
             </td>
-            <td class="number" data-label="here" title={pluralize(row.lines, "line")}>
+            <td class="number" data-label="here">
               <b>{formatShare(here)}</b>
             </td>
-            <td
-              class="number muted"
-              data-label="elsewhere"
-              title={pluralize(row.baselineLines, "line")}
-            >
+            <td class="number muted" data-label="elsewhere">
               {formatShare(elsewhere)}
             </td>
             <td class="number">
@@ -119,6 +121,17 @@ function Differences({
       })}
     </Table>
   );
+}
+
+/** A pattern's share is that of the sample, so the lines that its click opens are counted here. */
+function LineCount({ filter, lines }: Row) {
+  const { value } = useAsync(async (signal) => {
+    if (filter.kind !== "regex" || lines === 0) return lines;
+    const request = activeSearch.value!;
+    const { logql } = applyFilter({ logql: extractLogQuery(request.query)!, words: "" }, filter);
+    return await countLines(logql, selectedBounds.value ?? request, signal);
+  }, []);
+  return <span class="count">{value === undefined ? "…" : pluralize(value, "line")}</span>;
 }
 
 function getShares({ lines, baselineLines }: SideCounts, totals: SideCounts): [number, number] {

@@ -27,6 +27,7 @@ const SHORTCUTS: readonly (readonly [keys: string, text: string])[] = [
   ["t", "Set the time range"],
   ["Esc", "Leave a text field"],
   ["r", "Run"],
+  ["Ctrl+Z", "Undo the last change of the search"],
   ["l Space", "Start or pause live tail"],
   ["j k", "Next or previous line; also ↓ ↑"],
   ["Enter", "Expand or collapse the line"],

@@ -2,7 +2,7 @@
 
 import type { SearchInput } from "../../../core/logql/search/input.ts";
 import { toLogQl } from "../state/actions.ts";
-import { fetchCounts } from "../state/counts.ts";
+import { countLines } from "../state/counts.ts";
 import { fetchLines } from "../state/fetch-lines.ts";
 import { applyFilter } from "../state/filter.ts";
 import { groupLines, type Pattern } from "../state/group-lines.ts";
@@ -11,7 +11,7 @@ import { fetchSample, nameTraces } from "../state/patterns.ts";
 import { loadRules } from "../state/rules.ts";
 import { joinInput, withLevels } from "../state/search-terms.ts";
 import { hasMultipleTenants } from "../state/session.ts";
-import { chooseStepSeconds, type TimeBounds, toTimeRange } from "../state/time-range.ts";
+import { type TimeBounds, toTimeRange } from "../state/time-range.ts";
 import { searchUrl, viewUrl } from "../state/view.ts";
 import { abbreviate } from "../text/escape.ts";
 import { formatCount, pluralize } from "../text/format-number.ts";
@@ -127,14 +127,7 @@ function Message({
   const example = lines[0]!;
   const input = applyFilter(search, { kind: "regex", regex });
   const { value: count } = useAsync(
-    async (signal) => {
-      const parameters = {
-        query: await toLogQl(input, signal),
-        step: chooseStepSeconds(bounds, 10),
-      };
-      const { series } = await fetchCounts("line_counts", bounds, parameters, signal);
-      return series.flatMap(({ counts }) => counts).reduce((sum, [, lines]) => sum + lines, 0);
-    },
+    async (signal) => await countLines(await toLogQl(input, signal), bounds, signal),
     [regex, bounds.start, bounds.end],
   );
   return (

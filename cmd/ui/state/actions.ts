@@ -134,9 +134,9 @@ function chooseSearchKind(logql: string, wantsLive: boolean): SearchRequest["kin
 export async function toLogQl(
   { logql, words }: SearchInput,
   signal?: AbortSignal,
+  bounds = resolveRange(view.value.range, nowNs()),
 ): Promise<string> {
   if (words === "") return logql;
-  const bounds = resolveRange(view.value.range, nowNs());
   const listLabels = (query: string) => fetchLabelNames({ ...bounds, query }, signal);
   const hasStreams = async (selector: string) => (await listLabels(selector)).length > 0;
   const isStreamLabel = async (name: string) => {
@@ -165,9 +165,9 @@ export function editSearch(change: (input: SearchInput) => Partial<SearchInput>)
   const draft = splitInput(draftQuery.value, view.value.query);
   const input = { ...draft, ...change(draft) };
   const text = joinInput(input);
-  if (text !== undefined) setQuery(text);
+  if (text !== undefined) runText(text);
   // The two parts cannot be written as one text, so the whole search becomes LogQL.
-  else toLogQl(input).then(setQuery, (error) => failSearch(errorMessage(error)));
+  else toLogQl(input).then(runText, (error) => failSearch(errorMessage(error)));
 }
 
 /** Narrows the search to the lines of a filter, or to all others. `bounds` is where they were counted. */
@@ -192,22 +192,27 @@ export function findEverywhere(value: string, labelName?: string): void {
   setQuery(labelName ? `${term} OR ${labelName}${term.slice(1)}` : term);
 }
 
-/**
- * Replaces the query and runs it. The text is inserted through the textarea so that the browser's
- * undo works. Touch devices skip that step, because it would open the on-screen keyboard.
- */
+/** Replaces the query and runs it. */
 export function setQuery(text: string): void {
-  const field = document.querySelector<HTMLTextAreaElement>("#query");
-  const focused = document.activeElement as HTMLElement | null;
-  if (field !== null && text !== field.value && !matchMedia("(pointer: coarse)").matches) {
-    field.focus({ preventScroll: true });
-    field.select();
-    if (document.activeElement === field) document.execCommand("insertText", false, text);
-    field.blur();
-    focused?.focus({ preventScroll: true });
-  }
+  if (hasTypedText()) moveDraftToHistory();
+  runText(text);
+}
+
+function runText(text: string): void {
   draftQuery.value = text;
   void runSearch();
+}
+
+/** Whether the query box has text that has not been run. On the overview, the box starts empty. */
+export function hasTypedText({ screen, query } = view.value): boolean {
+  return draftQuery.value !== query && (draftQuery.value !== "" || screen !== "overview");
+}
+
+/** Call this before typed text is replaced. */
+export function moveDraftToHistory(): void {
+  if (draftQuery.value.trim() === "") return;
+  addToHistory(draftQuery.value);
+  notify("the text that you had typed is in History");
 }
 
 export function toggleColumn(name: string): void {

@@ -4,7 +4,7 @@
  */
 import type { ApiParameters } from "./api.ts";
 import { fetchWithWarnings } from "./search.ts";
-import type { TimeBounds } from "./time-range.ts";
+import { chooseStepSeconds, type TimeBounds } from "./time-range.ts";
 
 /** The number of lines per time step, for each log level and each value of the grouping label. */
 export interface LineCounts {
@@ -44,4 +44,14 @@ export async function fetchCounts<Route extends keyof ResponseByRoute>(
   signal: AbortSignal,
 ): Promise<ResponseByRoute[Route]> {
   return await fetchWithWarnings(route, { start, end, ...parameters }, signal);
+}
+
+export async function countLines(
+  query: string,
+  bounds: TimeBounds,
+  signal: AbortSignal,
+): Promise<number> {
+  const parameters = { query, step: chooseStepSeconds(bounds, 10) };
+  const { series } = await fetchCounts("line_counts", bounds, parameters, signal);
+  return series.flatMap(({ counts }) => counts).reduce((sum, [, lines]) => sum + lines, 0);
 }

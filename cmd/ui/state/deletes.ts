@@ -3,11 +3,15 @@
  * exactly the query and time range that the user reviewed.
  */
 
+import { splitInput } from "../../../core/logql/search/input.ts";
 import { formatRfc3339 } from "../text/format-time.ts";
+import { toLogQl } from "./actions.ts";
 import { apiFetch, encodeForm, getJson } from "./api.ts";
 import { toPreviewQuery } from "./delete-query.ts";
 import { fetchLines, streamHistogram } from "./fetch-lines.ts";
 import type { Line } from "./line.ts";
+import { listGlobalStages } from "./query-edit.ts";
+import { isLogQuery } from "./query-syntax.ts";
 import { nowNs, type TimeBounds } from "./time-range.ts";
 
 /** Times are Unix seconds. */
@@ -41,11 +45,17 @@ export async function listDeletes(signal: AbortSignal): Promise<DeleteRequest[]>
   return (await getJson<DeleteRequest[]>(PATH, signal)).reverse();
 }
 
+/** `text` is a search or a log query. Throws for a query that a delete request cannot have. */
 export async function previewDelete(
-  query: string,
+  text: string,
   { start, end }: TimeBounds,
   signal: AbortSignal,
 ): Promise<DeletePreview> {
+  const query = await toLogQl(splitInput(text), signal, { start, end });
+  if (!isLogQuery(query)) throw new Error("A delete needs a log query, not a metric query.");
+  const [globalStage] = listGlobalStages(query);
+  if (globalStage)
+    throw new Error(`A delete cannot use | ${globalStage}. Remove it from the query.`);
   // Delete requests have millisecond precision and cannot end in the future.
   const now = nowNs();
   const request = {

@@ -7,18 +7,26 @@ import { test } from "node:test";
 import { splitInput } from "../../../core/logql/search/input.ts";
 import { translateSearch } from "../../../core/logql/search/translate.ts";
 import { groupBy } from "../../../core/model/maps.ts";
+import type { Outliers } from "../../../core/ports/analysis.ts";
 import { Random } from "../../../core/sim/random.ts";
 import { InMemoryServer, START } from "../../../fixtures/http/in-memory-server.ts";
 import { rounds } from "../../../fixtures/rounds.ts";
 import { generateIrregularLogs, REQUEST_IDS } from "../testing/irregular-logs.ts";
+import { parseLevel, SHOWN_LEVELS } from "../text/level.ts";
+import type { LineCounts } from "./counts.ts";
 import { applyFilter, type Filter } from "./filter.ts";
 import { groupLines } from "./group-lines.ts";
 import type { Line } from "./line.ts";
 import { LineReader } from "./line-reader.ts";
 import { summarizeFields } from "./loaded-fields.ts";
-import { BUCKET_LABEL, buildBucketQuery, buildLeftOutQuery } from "./numeric-field.ts";
+import {
+  BUCKET_LABEL,
+  buildBucketQuery,
+  buildLeftOutQuery,
+  withValueRange,
+} from "./numeric-field.ts";
 import { withParser } from "./query-edit.ts";
-import { joinInput } from "./search-terms.ts";
+import { joinInput, withLevels } from "./search-terms.ts";
 
 const ALL = '{env="test"}';
 const SEEDS = rounds(6);
@@ -48,26 +56,41 @@ async function startServer(seed: number) {
     const text = await get("query_range", { query, stream: "true", limit: "1000", ...bounds });
     return text.split("\n").flatMap((record) => reader.read(record) ?? []);
   };
-  const search = async (text: string) => {
+  const translate = async (text: string) => {
     const hasLines = async (query: string) => (await fetchLines(query)).length > 0;
     const isStreamLabel = async (name: string) => name === "host";
     const source = { isStreamLabel, hasStreams: hasLines, hasLines };
-    return await fetchLines(await translateSearch(splitInput(text), source));
+    return await translateSearch(splitInput(text), source);
   };
+  const search = async (text: string, bounds = {}) =>
+    await fetchLines(await translate(text), bounds);
   const all = await fetchLines(ALL);
   /** Returns the lines of a click, after checking that *Exclude* gives the others. */
-  const click = async (filter: Filter) => {
+  const click = async (filter: Filter, { words = "", bounds = {} } = {}) => {
     const run = (exclude: boolean) =>
-      search(joinInput(applyFilter({ logql: ALL, words: "" }, filter, { exclude }))!);
+      search(joinInput(applyFilter({ logql: ALL, words }, filter, { exclude }))!, bounds);
     const lines = await run(false);
     assert.deepEqual(
       listTimes([...lines, ...(await run(true))]),
-      listTimes(all),
+      listTimes(await search(`${ALL} ${words}`, bounds)),
       JSON.stringify(filter),
     );
     return lines;
   };
-  return { logs, all, getJson, fetchLines, search, click };
+  /** Returns the server's counts for the histogram, which has a bar for each minute. */
+  const countLines = async (query: string, by = "", bounds = {}) => {
+    const { series }: LineCounts = (
+      await getJson("line_counts", { query, step: "60", by, ...bounds })
+    ).data;
+    return series.flatMap(({ value, level, counts }) =>
+      counts.map(([ms, lines]) => ({ value, level: parseLevel(level), ms, lines })),
+    );
+  };
+  return { logs, all, getJson, fetchLines, translate, search, click, countLines };
+}
+
+function sumLines(counts: readonly { lines: number }[]): number {
+  return counts.reduce((sum, { lines }) => sum + lines, 0);
 }
 
 function listTimes(lines: readonly Line[]): string[] {
@@ -114,6 +137,67 @@ for (let seed = 0; seed < SEEDS; seed++) {
     }
   });
 
+  test(`each level, legend row and bar of the histogram opens its lines, seed ${seed}`, async () => {
+    const { all, search, click, countLines } = await startServer(seed);
+    const counts = await countLines(ALL);
+    for (const level of SHOWN_LEVELS) {
+      const expected = all.filter((line) => line.level === level);
+      assert.equal(sumLines(counts.filter((count) => count.level === level)), expected.length);
+      const others = SHOWN_LEVELS.filter((other) => other !== level);
+      for (const [levels, lines] of [
+        [[level], expected],
+        [others, all.filter((line) => line.level !== level)],
+      ] as const) {
+        const words = withLevels("", levels);
+        assert.deepEqual(listTimes(await search(`${ALL} ${words}`)), listTimes(lines), words);
+      }
+    }
+    for (const [ms, bar] of groupBy(counts, (count) => count.ms)) {
+      const bounds = { start: `${ms}000000`, end: `${ms + 60_000}000000` };
+      assert.equal((await search(ALL, bounds)).length, sumLines(bar));
+    }
+    for (const name of ["user", "host_extracted"]) {
+      const field = { name, origin: "text" } as const;
+      const grouped = await countLines(withParser(ALL, field).query, name);
+      for (const [value, row] of groupBy(grouped, (count) => count.value))
+        assert.equal(
+          (await click({ kind: "field", field: { ...field, value } })).length,
+          sumLines(row),
+          `${name}=${value}`,
+        );
+    }
+  });
+
+  test(`each outlier and each message of the overview opens its lines, seed ${seed}`, async () => {
+    const { getJson, translate, search, click, countLines } = await startServer(seed);
+    const atSecond = (second: number) => `${START + BigInt(second) * 1_000_000_000n}`;
+    const bounds = { start: atSecond(121), end: atSecond(181) };
+    const baseline = { baseline_start: atSecond(0), baseline_end: atSecond(241) };
+    const outliers: Outliers = (await getJson("outliers", { query: ALL, ...bounds, ...baseline }))
+      .data;
+    assert.ok(outliers.fields.length > 0 && outliers.patterns.length > 0);
+    for (const { name, value, isStreamLabel, lines } of outliers.fields) {
+      const field = { name, value, origin: isStreamLabel ? "stream" : "text" } as const;
+      assert.equal((await click({ kind: "field", field }, { bounds })).length, lines, name);
+    }
+    for (const { regex, lines } of outliers.patterns.filter(({ onset }) => !onset)) {
+      const filter = { kind: "regex", regex } as const;
+      const { logql } = applyFilter({ logql: ALL, words: "" }, filter);
+      const counted = sumLines(await countLines(logql, "", bounds));
+      assert.equal((await click(filter, { bounds })).length, counted, regex);
+      // The sample leaves out a line that it takes for the start of a trace.
+      assert.ok(counted >= lines, regex);
+    }
+
+    const words = withLevels("", ["error"]);
+    for (const { regex, lines } of await groupLines(await search(`${ALL} ${words}`), 4)) {
+      const filter = { kind: "regex", regex } as const;
+      const query = await translate(joinInput(applyFilter({ logql: ALL, words }, filter))!);
+      assert.equal(sumLines(await countLines(query)), lines.length, regex);
+      assert.deepEqual(listTimes(await click(filter, { words })), listTimes(lines), regex);
+    }
+  });
+
   test(`typed fields and whole values find exactly their lines, seed ${seed}`, async () => {
     const { logs, search, click } = await startServer(seed);
     const count = (matches: (log: (typeof logs)[number]) => boolean) => logs.filter(matches).length;
@@ -134,7 +218,7 @@ for (let seed = 0; seed < SEEDS; seed++) {
   });
 
   test(`a chart counts or reports each line that has its field, seed ${seed}`, async () => {
-    const { logs, getJson } = await startServer(seed);
+    const { logs, getJson, search } = await startServer(seed);
     const field = { name: "took", unit: "duration" } as const;
     const count = async (query: string, label: string) =>
       (await getJson("top_values", { query, field: label })).data.lines;
@@ -148,6 +232,14 @@ for (let seed = 0; seed < SEEDS; seed++) {
         (hasUnit) => logs.filter(({ took }) => took?.endsWith("s") === hasUnit).length,
       ),
     );
+    const edges = [0, 1, 2, 3];
+    const query = buildBucketQuery(ALL, field, edges);
+    const { values } = (await getJson("top_values", { query, field: BUCKET_LABEL })).data;
+    assert.equal(values.length, 2);
+    for (const { value, lines } of values) {
+      const range = { from: edges[Number(value)]!, to: edges[Number(value) + 1]! };
+      assert.equal((await search(`${ALL} ${withValueRange("", field, range)}`)).length, lines);
+    }
   });
 }
 

@@ -48,6 +48,9 @@ export async function loadRules(signal: AbortSignal) {
   );
   return {
     warnings,
+    emptyGroups: data.groups.flatMap(({ name, file, rules }) =>
+      rules.length === 0 ? { namespace: file, name } : [],
+    ),
     rules: rules.sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state)),
   };
 }
@@ -97,7 +100,7 @@ export async function updateGroup(group: GroupId, original: string, edited: stri
   const nameLine = original.split("\n", 1)[0]!;
   if (!edited.split("\n").includes(nameLine))
     throw new Error(`A group cannot be renamed. Keep the line "${nameLine}".`);
-  // The list has a row for each rule, so it could not offer to delete an empty group.
+  // The server does not list an empty group to a user with selectors, who could then not delete it.
   if (!/\b(alert|record)["']?\s*:/.test(edited))
     throw new Error("The group has no rules. Use Delete to remove it.");
   if ((await fetchGroup(group)) !== original)

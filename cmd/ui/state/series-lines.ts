@@ -1,10 +1,9 @@
 /** Opens the log lines behind one point of a metric series. */
-import { draftRange, setQuery } from "./actions.ts";
 import { errorMessage, postJson } from "./api.ts";
 import type { LabelMap } from "./line.ts";
 import { notify } from "./notice.ts";
 import { secondsToNs, toTimeRange } from "./time-range.ts";
-import { updateView } from "./view.ts";
+import { searchUrl } from "./view.ts";
 
 interface SeriesLines {
   readonly query: string;
@@ -30,9 +29,7 @@ export async function showSeriesLines(
     const end = secondsToNs(seconds) + 1n - BigInt(logs.offset_ns);
     const range = toTimeRange({ start: end - BigInt(logs.range_ns), end });
     const text = search || logs.query;
-    updateView({ screen: "search", range, query: text, by: "", chart: "" });
-    draftRange.value = undefined;
-    setQuery(text);
+    location.assign(searchUrl(text, range));
   } catch (error) {
     notify(errorMessage(error));
   }

@@ -18,19 +18,35 @@ export function updateView(change: Partial<View>, { replace = false } = {}): voi
   view.value = { ...view.value, ...change };
   const hash = formatFragment(view.value);
   if (hash === location.hash) return;
-  if (replace) history.replaceState(null, "", hash);
-  else history.pushState(null, "", hash);
+  if (replace) history.replaceState(history.state, "", hash);
+  else history.pushState({ followsView: true }, "", hash);
+}
+
+/** Goes back to the previous view, but never to another site. */
+export function undoViewChange(): void {
+  if (history.state?.followsView) history.back();
+}
+
+/** Whether a dialog has a longer text that leaving the view would discard. */
+export const hasUnsavedText = signal(false);
+addEventListener("beforeunload", (event) => hasUnsavedText.value && event.preventDefault());
+
+/** Returns whether the view may be left, after asking the user if that would discard text. */
+export function mayDiscardText(): boolean {
+  return !hasUnsavedText.value || confirm("Discard your changes?");
 }
 
 /** Calls back when the user navigates the history or edits the URL. */
-export function onUrlChange(listener: () => void): void {
+export function onUrlChange(listener: (previous: View) => void): void {
   const sync = () => {
-    if (formatFragment(view.value) === location.hash) return;
+    const previous = view.value;
+    if (formatFragment(previous) === location.hash) return;
+    if (!mayDiscardText()) return updateView({});
     view.value = parseFragment(location.hash);
     // One navigation can fire both `popstate` and `hashchange`. Normalize the URL, so that the
     // second event sees no change.
     updateView({}, { replace: true });
-    listener();
+    listener(previous);
   };
   addEventListener("popstate", sync);
   addEventListener("hashchange", sync);

@@ -1,8 +1,10 @@
 /**
  * Generates logs that mislead simple filters: mixed formats, repeated and colliding keys, values
- * that are parts of others, pairs inside messages, colour codes, and mixed units.
+ * that are parts of others, pairs inside messages, colour codes, mixed units, and stack traces
+ * that were sent line by line.
  */
 import type { Random } from "../../../core/sim/random.ts";
+import { RECORDED_TRACES } from "../../../fixtures/traces/traces.ts";
 
 /** A line, and the values that a reader would say it has. */
 interface IrregularLog {
@@ -34,6 +36,7 @@ const VALUES = {
   took: ["120ms", "2s", "5000"],
   id: REQUEST_IDS,
   innerHost: ["db7", "db70"],
+  level: ["info", "info", "WARN", "error", "fatal", "debug", "notice", "50", "loud"],
 };
 const MESSAGES = ["hello", "upstream answered status=500 will retry", "retry with user=ann now"];
 const colour = (code: number, text: string) => `\x1b[${code}m${text}\x1b[0m`;
@@ -46,11 +49,29 @@ const PAIR_FORMATS: readonly ((name: string, value: string) => string)[] = [
   (name, value) => `${name}=${colour(31, value)}`,
 ];
 
+const SHORT_TRACES = RECORDED_TRACES.filter(({ lines }) => lines.length < 10);
+
+/** The third quarter is an incident, with values and a message that the other lines lack. */
 export function generateIrregularLogs(random: Random, count: number): IrregularLog[] {
-  return Array.from({ length: count }, () => ({
-    host: random.pick(["h1", "h2"]),
-    ...(random.chance(0.3) ? generateProse(random) : generateRecord(random)),
-  }));
+  const traceLines: string[] = [];
+  return Array.from({ length: count }, (_, index) => {
+    if (traceLines.length === 0 && random.chance(0.02))
+      traceLines.push(...random.pick(SHORT_TRACES).lines.filter(Boolean));
+    if (traceLines.length > 0 && random.chance(0.8))
+      return { host: "h1", line: traceLines.shift()! };
+    const host = random.pick(["h1", "h2"]);
+    if (Math.floor((4 * index) / count) === 2 && random.chance(0.7))
+      return { host, ...generateFailure(random) };
+    return { host, ...(random.chance(0.3) ? generateProse(random) : generateRecord(random)) };
+  });
+}
+
+function generateFailure(random: Random): Omit<IrregularLog, "host"> {
+  const format = random.pick(PAIR_FORMATS);
+  const line = random.chance(0.7)
+    ? '{"level":"error","msg":"no route","status":"50","host":"db9"}'
+    : `ERROR no route ${format("status", "50")} ${format("host", "db9")}`;
+  return { line, status: "50", innerHost: "db9" };
 }
 
 function generateProse(random: Random): { line: string } {

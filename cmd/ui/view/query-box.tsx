@@ -130,14 +130,8 @@ export function QueryBox() {
         aria-activedescendant={selected.value < 0 ? undefined : `suggestion-${selected.value}`}
         placeholder="Words, field=value or LogQL"
         value={draftQuery.value}
-        onInput={({ currentTarget: { value }, data, inputType }) => {
-          const wasRun = view.value.screen === "search" && draftQuery.value === view.value.query;
+        onInput={({ currentTarget: { value }, data }) => {
           draftQuery.value = value;
-          // Undo and redo of a search that has run, as after a click on a filter, change the result too.
-          if (wasRun && inputType?.startsWith("history") && !parsedDraft.value.errorText) {
-            close();
-            return void runSearch();
-          }
           const isPasted = (data?.length ?? 0) > 1;
           const completesQuery = /["}\])]$/.test(data ?? "") && !parsedDraft.value.errorText;
           if (value === "" || isPasted || completesQuery) close();

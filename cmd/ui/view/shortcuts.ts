@@ -3,7 +3,7 @@
  * disabled.
  */
 
-import { runSearch, toggleLive, zoomOut } from "../state/actions.ts";
+import { hasTypedText, runSearch, toggleLive, zoomOut } from "../state/actions.ts";
 import { dialog, openDialog, showContext } from "../state/dialog.ts";
 import { findNext } from "../state/find.ts";
 import type { Line } from "../state/line.ts";
@@ -19,6 +19,8 @@ import {
 } from "../state/rows.ts";
 import { isLive, isPaused } from "../state/search.ts";
 import { copyLineLink, copyLink } from "../state/share.ts";
+import type { View } from "../state/url-fragment.ts";
+import { undoViewChange, view } from "../state/view.ts";
 import type { Level } from "../text/level.ts";
 
 const element = (id: string) => document.getElementById(id);
@@ -68,7 +70,8 @@ const LIST_KEYS: KeyMap = {
 
 export function installShortcuts(): void {
   document.addEventListener("keydown", (event) => {
-    if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey) return;
+    if (event.defaultPrevented || event.altKey) return;
+    if (event.ctrlKey || event.metaKey) return handleUndo(event);
     const action =
       dialog.value || !element("query")
         ? undefined
@@ -78,6 +81,23 @@ export function installShortcuts(): void {
     action();
     if (event.key in NAVIGATION_KEYS) element("lines")?.focus();
   });
+}
+
+/** The view in which the browser last undid typing, which it may also redo. */
+let viewOfUndoneTyping: View | undefined;
+
+/** The browser undoes typing. Once that has run, undo changes the address, so that everything follows. */
+function handleUndo(event: KeyboardEvent): void {
+  const key = event.key.toLowerCase();
+  const isInOtherField = (event.target as Element).matches("dialog *, input:not([type=checkbox])");
+  if (!["z", "y"].includes(key) || isInOtherField || !element("query")) return;
+  const isRedo = key === "y" || event.shiftKey;
+  if (hasTypedText()) viewOfUndoneTyping = view.value;
+  else if (!isRedo || viewOfUndoneTyping !== view.value) {
+    event.preventDefault();
+    if (isRedo) history.forward();
+    else undoViewChange();
+  }
 }
 
 function findAction(key: string, target: HTMLElement): (() => unknown) | undefined {
