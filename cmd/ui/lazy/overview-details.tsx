@@ -85,6 +85,9 @@ function TopMessages({ service, overview }: Props) {
       const sample = await fetchSample(query, sampleRange, signal);
       // The logger's message may be the only line of a trace that has a level.
       const patterns = await nameTraces(await groupLines(sample, MAX_PATTERNS), () => true, signal);
+      // Frequent warnings must not crowd out the errors that the row reports.
+      const isError = ({ lines }: Pattern) => Number(lines[0]!.level === "error");
+      if (incident?.kind === "errors") patterns.sort((a, b) => isError(b) - isError(a));
       return { size: sample.length, patterns };
     },
     [service],
@@ -102,8 +105,8 @@ function TopMessages({ service, overview }: Props) {
             />
           ))}
           <small>
-            The most frequent messages in a sample of {pluralize(size, "line")}, with their counts
-            in the whole range.{" "}
+            The most frequent messages in a sample of {pluralize(size, "line")}
+            {incident && " of the incident"}, with their counts in the whole range.{" "}
             <a href={searchUrl(`${selector} ${words}`)}>
               All errors{includesWarnings && " and warnings"}
             </a>

@@ -251,7 +251,9 @@ test("typos get a suggestion, Grafana variables expand, and overlapping windows 
 });
 
 test("isPlainSearch() distinguishes words from LogQL", () => {
-  for (const text of ["", "connect()", '"{a"', "rate limit"]) assert.ok(isPlainSearch(text), text);
+  for (const text of ["", "connect()", '"{a"', "rate limit", "count by user (admin)"])
+    assert.ok(isPlainSearch(text), text);
+  assert.ok(!isPlainSearch("sum by app (rate({app='web'}[1m]))"));
   for (const text of ["{", "vector(1)", "sum by (a"]) assert.ok(!isPlainSearch(text), text);
 });
 

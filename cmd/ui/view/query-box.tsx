@@ -106,43 +106,45 @@ export function QueryBox() {
   };
   return (
     <div class="query">
-      <pre aria-hidden="true">
-        {parsedDraft.value.pieces.map(({ text, kind }, index) => (
-          <span key={index} class={`syntax-${kind}`}>
-            {text}
-          </span>
-        ))}{" "}
-      </pre>
-      <textarea
-        ref={field}
-        id="query"
-        rows={1}
-        spellcheck={false}
-        autocapitalize="off"
-        autocomplete="off"
-        enterkeyhint="search"
-        {...({ role: "combobox", "aria-expanded": items.length > 0 } as object)}
-        aria-label="Query"
-        aria-autocomplete="list"
-        aria-controls="suggestions"
-        aria-describedby={view.value.screen === "search" ? "query-hint" : undefined}
-        aria-invalid={Boolean(parsedDraft.value.errorText)}
-        aria-activedescendant={selected.value < 0 ? undefined : `suggestion-${selected.value}`}
-        placeholder="Words, field=value or LogQL"
-        value={draftQuery.value}
-        onInput={({ currentTarget: { value }, data }) => {
-          draftQuery.value = value;
-          const isPasted = (data?.length ?? 0) > 1;
-          const completesQuery = /["}\])]$/.test(data ?? "") && !parsedDraft.value.errorText;
-          if (value === "" || isPasted || completesQuery) close();
-          else void suggest();
-        }}
-        onKeyDown={(event) => {
-          if (!event.isComposing && onKey(event)) event.preventDefault();
-        }}
-        onBlur={close}
-        onClick={close}
-      />
+      <div class="query-text">
+        <pre aria-hidden="true">
+          {parsedDraft.value.pieces.map(({ text, kind }, index) => (
+            <span key={index} class={`syntax-${kind}`}>
+              {text}
+            </span>
+          ))}{" "}
+        </pre>
+        <textarea
+          ref={field}
+          id="query"
+          rows={1}
+          spellcheck={false}
+          autocapitalize="off"
+          autocomplete="off"
+          enterkeyhint="search"
+          {...({ role: "combobox", "aria-expanded": items.length > 0 } as object)}
+          aria-label="Query"
+          aria-autocomplete="list"
+          aria-controls="suggestions"
+          aria-describedby={view.value.screen === "search" ? "query-hint" : undefined}
+          aria-invalid={Boolean(parsedDraft.value.errorText)}
+          aria-activedescendant={selected.value < 0 ? undefined : `suggestion-${selected.value}`}
+          placeholder="Words, field=value or LogQL"
+          value={draftQuery.value}
+          onInput={({ currentTarget: { value }, data }) => {
+            draftQuery.value = value;
+            const isPasted = (data?.length ?? 0) > 1;
+            const completesQuery = /["}\])]$/.test(data ?? "") && !parsedDraft.value.errorText;
+            if (value === "" || isPasted || completesQuery) close();
+            else void suggest();
+          }}
+          onKeyDown={(event) => {
+            if (!event.isComposing && onKey(event)) event.preventDefault();
+          }}
+          onBlur={close}
+          onClick={close}
+        />
+      </div>
       <div
         id="suggestions"
         class="panel"

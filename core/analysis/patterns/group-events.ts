@@ -11,6 +11,12 @@ const ESC = 0x1b;
 const COLOURS = new RegExp(String.raw`${COLOUR_CODE}|\x1b[[\d;]*$`, "g");
 /** Stands for the rest of a line that was cut. Only a wildcard for any text matches it. */
 const ANY_TEXT = '"\n';
+const MONTH = "(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)";
+const DATE_NAMES = new RegExp(
+  String.raw`\b(?:(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun)(?=,? (?:\d+ )?${MONTH} )|${MONTH}(?= +\d+,? \d))`,
+  "g",
+);
+const MAX_DATE_END = 48;
 
 export interface LogEvent extends LinePrefix {
   /** Set if the line is a whole stack trace, or stands for the lines of one. */
@@ -33,7 +39,7 @@ export async function groupEvents<Event extends LogEvent>(
   for (const events of groupBy(all, ({ trace }) => trace?.key).values()) {
     const traces = events.flatMap(({ trace }) => trace ?? []);
     if (traces.length === 0) {
-      const lines = events.map((event) => ({ ...stripColours(event), event }));
+      const lines = events.map((event) => ({ ...maskDateNames(stripColours(event)), event }));
       for (const [pattern, members] of await groupByPattern(lines, pacer))
         groups.push({ pattern, events: members.map(({ event }) => event) });
       continue;
@@ -74,6 +80,15 @@ function stripColours({ prefix, sizeBytes }: LinePrefix): LinePrefix {
   if (!prefix.includes(ESC)) return { prefix, sizeBytes };
   const plain = utf8(fromUtf8(prefix).replace(COLOURS, ""));
   return { prefix: plain, sizeBytes: plain.length + sizeBytes - prefix.length };
+}
+
+/** A date's weekday and month become numbers, and so wildcards. Otherwise each day has its own patterns. */
+function maskDateNames(line: LinePrefix): LinePrefix {
+  const start = String.fromCharCode(...line.prefix.subarray(0, MAX_DATE_END));
+  const masked = start.replace(DATE_NAMES, "000");
+  if (masked === start) return line;
+  const prefix = line.prefix.map((byte, index) => masked.charCodeAt(index) || byte);
+  return { ...line, prefix };
 }
 
 /** Returns the start that the patterns share, or else the most frequent one. */

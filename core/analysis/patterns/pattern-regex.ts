@@ -15,13 +15,21 @@ interface WildcardKind {
 }
 
 const hasDigit = (value: string) => /\d/.test(value);
+const DIGITS: WildcardKind = { regex: String.raw`\d+`, matches: (value) => /^\d+$/.test(value) };
+/** In fewer lines, a hexadecimal ID or a measurement may have only digits by chance. */
+const MIN_LINES_FOR_DIGITS = 10;
 const QUOTED: WildcardKind = {
   regex: String.raw`[^"\n]*`,
   matches: (value) => !/["\n]/.test(value),
 };
-/** From the narrowest to the widest. As in the detection, a number is never a word. */
+/**
+ * From the narrowest to the widest. As in the detection, a number is never a word. The narrow kinds
+ * are also short, because the user sees the regex in the query.
+ */
 const KINDS: readonly WildcardKind[] = [
   { regex: "", matches: (value) => value === "" },
+  DIGITS,
+  { regex: String.raw`[\d.-]+`, matches: (value) => /^[\d.-]+$/.test(value) },
   {
     regex: String.raw`[\w.+-]*\d[\w.+-]*`,
     matches: (value) => /^[\w.+-]+$/.test(value) && hasDigit(value),
@@ -47,8 +55,10 @@ export function toPatternRegex(
     .map((_, index) => new Set(examples.map(({ values }) => values[index]!)));
   const kinds = valueSets.map((values, index) => {
     const isQuoted = OPENS_VALUE.test(literals[index]!) && literals[index + 1]!.startsWith('"');
-    return KINDS.slice(isQuoted ? KINDS.indexOf(QUOTED) : 0).find(({ matches }) =>
-      [...values].every(matches),
+    return KINDS.slice(isQuoted ? KINDS.indexOf(QUOTED) : 0).find(
+      (kind) =>
+        (kind !== DIGITS || examples.length >= MIN_LINES_FOR_DIGITS) &&
+        [...values].every(kind.matches),
     )!;
   });
   const hasMoreLines = examples.some(({ hasMoreLines }) => hasMoreLines);

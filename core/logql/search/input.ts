@@ -21,8 +21,8 @@ export interface SearchInput {
 const STRINGS = /"(?:[^"\\]|\\.)*"|`[^`]*`/g;
 /** Matches the start of a pipeline stage: `|`, `!=`, `!~` or `!>`. */
 const STAGE_START = /^(\||![=~>])/;
-/** Captures the name in a leading call such as `rate(` or `sum by (`. */
-const FUNCTION_CALL = /^[\s(]*(\w+)\s*(?:(?:by|without)\s*)?\(/;
+/** Captures the name in a leading call such as `rate(`, `sum by (` or the mistaken `sum by app (rate(`. */
+const FUNCTION_CALL = /^[\s(]*(\w+)\s*(?:(?:by|without)(?:\s*| [\w, ]+\(\w+))?\(/;
 /** Braces in pasted JSON or in a path such as `/users/{id}` do not start a selector. */
 const SELECTOR_START = /^[\s(]*\{(?!\s*""\s*:)|\{\s*(?:\w+\s*(?:=~?|![=~])\s*""|\})/;
 /** Text after a query that is more likely a mistake in its LogQL than a search. */
