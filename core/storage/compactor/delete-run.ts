@@ -17,6 +17,7 @@ import { encodeVersionedJson } from "../../lib/bytes/versioned-json.ts";
 import type { DeleteReceipt, DeleteRequest } from "../../model/delete-request.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
+import { groupBy } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
@@ -25,6 +26,7 @@ import type { Logger } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { type ChunkName, parseChunkKey } from "../chunk/keys.ts";
 import { type DeleteCounts, DeleteFilter } from "../deletes/filter.ts";
+import { formatContent } from "../deletes/missed-requests.ts";
 import { requestKey } from "../deletes/request.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
 import {
@@ -139,8 +141,10 @@ export class DeleteRun {
       );
     });
     // Blocked requests do not count towards the batch size, or one corrupt chunk could starve all
-    // others.
-    const next = sortRequests(eligible).slice(0, batchSize);
+    // others. Nor do repetitions, of which ingesters add some after each outage.
+    const next = [...groupBy(sortRequests(eligible), formatContent).values()]
+      .slice(0, batchSize)
+      .flat();
     const flushed = next.length > 0 && deps.barrier ? await deps.barrier(next, deps.signal) : next;
     const due = sortRequests([...carriedOver, ...(await withoutCancelled(flushed, deps))]);
     if (due.length === 0) return undefined;

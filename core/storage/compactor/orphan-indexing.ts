@@ -12,6 +12,7 @@ import type { Tenant } from "../../model/tenant.ts";
 import type { Random } from "../../ports/clock.ts";
 import { type DeleteFilter, filtersByTenant } from "../deletes/filter.ts";
 import { isObjectRefused } from "../objstore/failure.ts";
+import type { OpenChunk } from "../repair/open-chunk.ts";
 import { findMatchingDeletes } from "../repair/rewrite-chunk.ts";
 import { prepareStrayChunk } from "../repair/stray-chunk.ts";
 import { buildHeadFile, IndexHead } from "../store/index/index-head.ts";
@@ -85,12 +86,8 @@ async function prepareRecovery(
     codecs,
     findDeletes: ({ labels }) => appliedFilter?.forChunk(labels, orphan),
   });
-  if (deleteRun !== undefined) {
-    const filter = deleteRun.getFilter(orphan.tenant, orphan.fromMs, orphan.throughMs);
-    const deletes = filter?.forChunk(chunk.labels, orphan);
-    if (!deletes || (await findMatchingDeletes(chunk.chunk, [deletes], codecs)).length === 0)
-      return undefined;
-  }
+  if (deleteRun !== undefined && !(await hasLinesToDelete(orphan, chunk, options)))
+    return undefined;
   if (requests.length === 0) return { toIndex: entry };
   // If the chunk was stored after a request was applied, its lines may have been pushed again on
   // purpose, or the bucket may be a copy. Only a new request may remove them.
@@ -108,6 +105,17 @@ async function prepareRecovery(
     toIndex: entry,
     toDelete: { ...orphan, reason: { kind: "deleted", labels: chunk.labels, requests } },
   };
+}
+
+/** Whether the orphan has a line that `deleteRun` will delete. */
+export async function hasLinesToDelete(
+  orphan: Orphan,
+  { labels, chunk }: Pick<OpenChunk, "labels" | "chunk">,
+  { deleteRun, codecs }: OrphanIndexingOptions,
+): Promise<boolean> {
+  const filter = deleteRun?.getFilter(orphan.tenant, orphan.fromMs, orphan.throughMs);
+  const deletes = filter?.forChunk(labels, orphan);
+  return deletes !== undefined && (await findMatchingDeletes(chunk, [deletes], codecs)).length > 0;
 }
 
 /**

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { DAY_MS } from "../../model/schema.ts";
+import { removeClaims } from "../store/upload-claims.ts";
 import { runPass } from "./pass.ts";
 import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
@@ -75,6 +76,29 @@ test("a delete request reaches an orphan of any age and keeps its other lines", 
   assert.deepEqual(await runPassAfterHours(0), ["other"]);
   assert.equal((await env.requests.list())[0]!.status, "processed");
   assert.equal(await anyChunkHasSecret(), false);
+});
+
+test("a request is not processed while an unclaimed orphan has its lines", async () => {
+  for (const line of ["secret", "harmless"]) {
+    const { env, storeOrphan, runPassAfterHours, requestSecretDeletion } = setUp();
+    await requestSecretDeletion();
+    await storeOrphan(line);
+    await removeClaims(env.objects, Infinity);
+    for (const hours of [25, 3, 3]) assert.deepEqual(await runPassAfterHours(hours), []);
+    const { status } = (await env.requests.list())[0]!;
+    assert.equal(status, line === "secret" ? "received" : "processed");
+    assert.equal((await env.chunkKeys()).length, 1);
+  }
+});
+
+test("repetitions of a request do not keep another request out of the batch", async () => {
+  const { env, runPassAfterHours } = setUp();
+  const request = { tenant: "t", query: '{app="a"}', startMs: 0, endMs: NOW };
+  for (let id = 100; id < 180; id++) await env.requestDelete({ ...request, id: `00000${id}` });
+  await env.requestDelete({ ...request, id: "00000001", startMs: 1 });
+  await runPassAfterHours(25);
+  const waiting = (await env.requests.list()).filter(({ status }) => status === "received");
+  assert.equal((await env.requests.rewritten()).length, waiting.length);
 });
 
 test("an orphan that a processed request missed is indexed without the deleted lines", async () => {

@@ -7,14 +7,17 @@
  * tells ours from another program's, and orphan-indexing.ts indexes them.
  */
 
+import { Unavailable } from "../../model/errors.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { removeClaims } from "../store/upload-claims.ts";
 import type { Table } from "../tsdb/table.ts";
 import { listSchemaTables } from "./compact-table.ts";
 import type { DeleteRun } from "./delete-run.ts";
 import { findForeignIndex } from "./foreign-index.ts";
+import { toChunkLocation } from "./index-lookup.ts";
+import { ignoreCorrupt } from "./line-coverage.ts";
 import { findTakeoverMs } from "./loki-takeover.ts";
-import { indexOrphans, type OrphanIndexingOptions } from "./orphan-indexing.ts";
+import { hasLinesToDelete, indexOrphans, type OrphanIndexingOptions } from "./orphan-indexing.ts";
 import { selectOwnOrphans } from "./orphan-ownership.ts";
 import { ScanProgress } from "./orphan-scan-progress.ts";
 import { findOrphans, type Orphan } from "./orphan-search.ts";
@@ -95,6 +98,13 @@ async function scanAndRecover(
       }
       const own = await selectOwnOrphans(batch, options);
       foreignCount += batch.length - own.length;
+      if (options.deleteRun !== undefined) {
+        const owned = new Set(own);
+        await holdBackDeletes(
+          batch.filter((orphan) => !owned.has(orphan)),
+          options,
+        );
+      }
       count += await indexOrphans(own, options);
     }
   });
@@ -106,6 +116,23 @@ async function scanAndRecover(
   }
   if (count > 0) logger.log("info", "recovered orphaned chunks", { count });
   return count;
+}
+
+/**
+ * A chunk that may be another program's may also be ours, with its index lost. A request is therefore
+ * not complete while such a chunk has its lines.
+ */
+async function holdBackDeletes(orphans: readonly Orphan[], options: OrphanOptions): Promise<void> {
+  const { chunks, signal, onSkipped } = options;
+  for (const orphan of orphans) {
+    const object = await chunks.get(toChunkLocation(orphan), signal).catch(ignoreCorrupt);
+    if (!object || !(await hasLinesToDelete(orphan, object, options).catch(ignoreCorrupt)))
+      continue;
+    const error = new Unavailable(
+      `${orphan.key} has lines that a delete request selects, but is in no index and may be another program's; if it is yours, run lokits compact rebuild, and otherwise move it out of this store`,
+    );
+    onSkipped?.({ table: orphan.key, error, tenant: orphan.tenant, range: orphan });
+  }
 }
 
 async function* filterIntoBatches(

@@ -48,12 +48,15 @@ export function withoutPendingRepetitions<T extends DeleteRequest>(
   complete: readonly T[],
   all: readonly DeleteRequest[],
 ): T[] {
-  const toContent = ({ tenant, startMs, endMs, createdMs, query }: DeleteRequest) =>
-    `${tenant}/${startMs}/${endMs}/${createdMs}/${query}`;
   const names = new Set(complete.map(requestKey));
   const pending = all.filter(
     (other) => other.status === "received" && !names.has(requestKey(other)),
   );
-  const contents = new Set(pending.map(toContent));
-  return complete.filter((request) => !contents.has(toContent(request)));
+  const contents = new Set(pending.map(formatContent));
+  return complete.filter((request) => !contents.has(formatContent(request)));
+}
+
+/** Returns a text that a request shares with its repetitions. */
+export function formatContent({ tenant, startMs, endMs, createdMs, query }: DeleteRequest): string {
+  return `${tenant}/${startMs}/${endMs}/${createdMs}/${query}`;
 }
