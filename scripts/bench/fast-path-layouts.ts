@@ -35,8 +35,7 @@ export type RunQuery = (query: Query) => Promise<unknown>;
 
 interface Layout {
   create(): Promise<RunQuery>;
-  /** The queries to run, if not all. */
-  readonly families?: readonly string[];
+  hasQuery(family: string): boolean;
 }
 
 /** A search uses a second core only after tens of megabytes. */
@@ -75,6 +74,12 @@ export function createLayouts(entries: readonly Entry[]): Record<string, Layout>
     labels: entry.labels.replace(/ pod="[^"]*",/, ""),
     metadata: {},
   }));
+  // OpenTelemetry's collectors add many attributes to each line.
+  const attributes = Object.fromEntries(
+    Array.from({ length: 16 }, (_, index) => [`attribute_${index}`, `value-${index}`]),
+  );
+  const withAttributes = () =>
+    entries.map((entry) => ({ ...entry, metadata: { ...entry.metadata, ...attributes } }));
   const indexed = once(() => store(entries, { hasSegments: true }));
   const bareText = once(() => store(bare, { hasSegments: false }));
   // The lines are too few to start worker threads by themselves.
@@ -83,39 +88,41 @@ export function createLayouts(entries: readonly Entry[]): Record<string, Layout>
   // The other panels of a dashboard share no results with this one, but only its columns.
   const noPanes: typeof partialResults.panes = new MemoryCache().region("panes", { maxBytes: 0 });
   return {
-    wide: layout(() => holdInMemory(wide, true), ["plain_count", "absent_id"]),
+    wide: layout(() => holdInMemory(wide, true)),
     indexed: layout(indexed),
-    refresh: layout(indexed, ["pattern_count", "slow_requests"], { partialResults }),
-    panels: layout(indexed, ["pattern_count", "regexp_status"], {
+    refresh: layout(indexed, { partialResults }),
+    panels: layout(indexed, {
       partialResults: { ...partialResults, panes: noPanes },
     }),
+    dense: layout(() => store(bare, { hasSegments: true })),
     bare: layout(bareText),
     text: layout(() => store(entries, { hasSegments: false })),
-    "wide-text": layout(() => holdInMemory(wide, false), ["plain_count"]),
-    threads: layout(bareText, ["any_case_lines", "json_path_max", "word_count"], {
+    attributes: layout(() => store(withAttributes(), { hasSegments: false })),
+    "wide-text": layout(() => holdInMemory(wide, false)),
+    threads: layout(bareText, {
       workers: queryWorkers(runtime),
     }),
-    replicas: layout(() => store(bare, { hasSegments: true, copies: 2 }), ["day_count"]),
-    cluster: layout(() => replicate(bare), ["day_count"]),
+    replicas: layout(() => store(bare, { hasSegments: true, copies: 2 })),
+    cluster: layout(() => replicate(bare)),
     files: {
       create: async () => writeFile(entries),
-      families: ["file_regex", "file_count", "file_levels"],
+      hasQuery: isFileQuery,
     },
   };
 }
 
-function layout(
-  open: () => Promise<LogSource>,
-  families?: string[],
-  options: Partial<QuerierDeps> = {},
-): Layout {
+function layout(open: () => Promise<LogSource>, options: Partial<QuerierDeps> = {}): Layout {
   const workers = inlineExchange(deps);
   const create = async (): Promise<RunQuery> => {
     const querier = new Querier({ ...deps, workers, ...options, sources: [await open()] });
     return (query) =>
       querier.prepare([SINGLE_TENANT], toRequest(query)).run(new AbortController().signal);
   };
-  return { create, ...(families && { families }) };
+  return { create, hasQuery: (family) => !isFileQuery(family) };
+}
+
+function isFileQuery(family: string): boolean {
+  return family.startsWith("file_");
 }
 
 function toRequest(query: Query) {
