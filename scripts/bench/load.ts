@@ -1,26 +1,10 @@
-import { createLabels, printLabels } from "../../core/lib/labels/labels.ts";
-import { NS_PER_SECOND } from "../../core/model/time.ts";
-import { type CorpusOptions, corpus } from "./corpus.ts";
-import { encodePushes } from "./fleet/pushes.ts";
-import type { Entry } from "./fleet/workload.ts";
+import type { CorpusOptions } from "./corpus.ts";
 
 /** The parameters of the standard corpus, which has 271 MB of lines. */
 export const LOAD: CorpusOptions = { seed: 7, lines: 1_500_000, pods: 8, span: 21_600 };
 
 /** The maximum number of attempts for a push that gets a 429 or 5xx response. */
 const MAX_ATTEMPTS = 50;
-
-export async function postCorpus(url: string): Promise<void> {
-  for (const body of encodePushes(readCorpus())) await post(url, body);
-}
-
-function* readCorpus(): Generator<Entry> {
-  for (const { labels, time, line } of corpus(LOAD)) {
-    const seconds = Number(time / NS_PER_SECOND);
-    const nanos = Number(time % NS_PER_SECOND);
-    yield { labels: printLabels(createLabels(labels)), seconds, nanos, line, metadata: {} };
-  }
-}
 
 /** Sends a protobuf push body, and retries while the server is busy. Returns the number of retries. */
 export async function post(

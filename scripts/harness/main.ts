@@ -27,9 +27,6 @@ const SUITES: Readonly<Record<string, () => Promise<readonly Scenario[]>>> = {
   takeover: async () => [(await import("../stress/takeover.ts")).scenario],
   shapes: async () => (await import("../bench/shapes.ts")).SHAPE_SCENARIOS,
   files: async () => [(await import("../bench/files.ts")).scenario],
-  metadata: async () => [(await import("../bench/metadata.ts")).scenario],
-  ruler: async () => [(await import("../bench/ruler.ts")).scenario],
-  start: async () => [(await import("../bench/start.ts")).scenario],
 };
 
 const USAGE = `Usage: npm run scenario -- SUITE [SCENARIO... | all] [flags]
