@@ -1,7 +1,4 @@
-import type { CorpusOptions } from "./corpus.ts";
-
-/** The parameters of the standard corpus, which has 271 MB of lines. */
-export const LOAD: CorpusOptions = { seed: 7, lines: 1_500_000, pods: 8, span: 21_600 };
+/** Sends the pushes of a benchmark. */
 
 /** The maximum number of attempts for a push that gets a 429 or 5xx response. */
 const MAX_ATTEMPTS = 50;

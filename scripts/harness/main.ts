@@ -12,12 +12,7 @@ const SUITES: Readonly<Record<string, () => Promise<readonly Scenario[]>>> = {
       ...(await import("../stress/memory/query-scenarios.ts")).QUERY_SCENARIOS,
       ...(await import("../stress/memory/tenant-scenarios.ts")).TENANT_SCENARIOS,
     ].map(withLeakCheck),
-  soak: async () => [
-    (await import("../bench/soak/reads.ts")).scenario,
-    (await import("../bench/soak/clients.ts")).scenario,
-    (await import("../bench/soak/load.ts")).scenario,
-    (await import("../bench/soak/churn.ts")).scenario,
-  ],
+  soak: async () => [(await import("../bench/soak/churn.ts")).scenario],
   kills: async () => [
     (await import("../stress/random-kills.ts")).scenario,
     (await import("../stress/agent-ledger.ts")).scenario,

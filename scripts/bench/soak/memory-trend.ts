@@ -17,13 +17,12 @@ const NOT_JUDGED = ["resident", "untracked"];
 export type MemorySamples = Map<string, number[]>;
 
 /**
- * Samples the process "all", and prints the latest values every minute. With `isResidentOnly` it
- * sends no requests, which could delay those that a scenario times.
+ * Samples the process "all", and prints the latest values every minute.
  */
 export async function sampleMemory(
   testbed: Testbed,
   server: TestCluster,
-  { seconds, isResidentOnly = false }: { seconds: number; isResidentOnly?: boolean },
+  { seconds }: { seconds: number },
 ): Promise<MemorySamples> {
   const samples: MemorySamples = new Map();
   const url = server.url("all");
@@ -45,7 +44,7 @@ export async function sampleMemory(
     testbed.repeat(seconds, 1000, () =>
       record("resident", memoryBytes(server.child("all").pid, "VmRSS")),
     ),
-    isResidentOnly || testbed.repeat(seconds, Math.min(15_000, 5 * seconds), scrape),
+    testbed.repeat(seconds, Math.min(15_000, 5 * seconds), scrape),
     testbed.repeat(seconds, 60_000, print),
   ]);
   return samples;

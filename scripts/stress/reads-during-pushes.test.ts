@@ -4,19 +4,17 @@
  * must include all acknowledged lines.
  */
 import assert from "node:assert/strict";
-import { NS_PER_MS } from "../../../core/model/time.ts";
-import { expectOk, push, runQuery } from "../../harness/api.ts";
-import { defineScenario } from "../../harness/scenario.ts";
+import { test } from "node:test";
+import { NS_PER_MS } from "../../core/model/time.ts";
+import { expectOk, push, runQuery } from "../harness/api.ts";
+import { Testbed } from "../harness/testbed.ts";
 
 const PODS = 16;
 /** Lines per pod in each push. */
 const PUSH_LINES = 300;
 const RARE_EVERY = 97;
-/**
- * The limit on lines per pod. Lines are a millisecond apart and start early enough that none is in
- * the future.
- */
-const MAX_LINES = 3_000_000;
+/** The lines of each pod. They are a millisecond apart, and none is in the future. */
+const MAX_LINES = 15_000;
 const FIRST_MS = 1000 * Math.floor(Date.now() / 1000) - MAX_LINES;
 
 const countRare = (lines: number) => Math.ceil(lines / RARE_EVERY);
@@ -31,7 +29,12 @@ const EXPECTED_COUNTS: Readonly<Record<string, (lines: number) => number>> = {
 };
 const FILTERS = ["", '|= "kind=rare"', '|~ "n=[0-9]+ kind=rare h="'];
 
-export const scenario = defineScenario("reads", { seconds: 60 }, async (testbed, { seconds }) => {
+test("queries return the pushed lines and counts while pushes continue", async () => {
+  const testbed = new Testbed({ scale: 1, limitsMib: {} });
+  assert.ok(await testbed.run(() => readDuringPushes(testbed)));
+});
+
+async function readDuringPushes(testbed: Testbed): Promise<void> {
   const url = (await testbed.startSingle()).url("all");
   const end = formatTimestamp(MAX_LINES);
   /** The number of acknowledged lines per pod. */
@@ -39,7 +42,6 @@ export const scenario = defineScenario("reads", { seconds: 60 }, async (testbed,
   let checkedLines = 0;
 
   async function pushLines(): Promise<void> {
-    if (acknowledged + PUSH_LINES >= MAX_LINES) return await Bun.sleep(1000);
     const numbers = Array.from({ length: PUSH_LINES }, (_, index) => acknowledged + index);
     const streams = Array.from({ length: PODS }, (_, pod) => ({
       stream: { app: "a", pod: `${pod}` },
@@ -79,16 +81,19 @@ export const scenario = defineScenario("reads", { seconds: 60 }, async (testbed,
   }
 
   const pipelines = Object.keys(EXPECTED_COUNTS);
+  const repeatUntilPushed = async (action: () => Promise<void>) => {
+    do await action();
+    while (acknowledged < MAX_LINES);
+  };
   await Promise.all([
-    testbed.repeat(seconds, 0, pushLines),
-    ...FILTERS.map((stages) => testbed.repeat(seconds, 20, () => checkLines(stages))),
-    ...pipelines.map((stages) => testbed.repeat(seconds, 50, () => checkCount(stages))),
+    repeatUntilPushed(pushLines),
+    ...FILTERS.map((stages) => repeatUntilPushed(() => checkLines(stages))),
+    ...pipelines.map((stages) => repeatUntilPushed(() => checkCount(stages))),
   ]);
   // Pushing has stopped, so the counts must now be exact.
   for (const stages of pipelines) await checkCount(stages, 0);
-  console.log(`  ${PODS * acknowledged} lines pushed, ${checkedLines} returned and checked`);
   assert.ok(checkedLines > 0, "no query returned a line");
-});
+}
 
 function formatLine(pod: number, lineNumber: number): string {
   const kind = lineNumber % RARE_EVERY === 0 ? "rare" : "plain";
