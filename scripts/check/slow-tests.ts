@@ -239,5 +239,6 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "scripts/stress/fuzz.test.ts",
   "scripts/stress/random-kills.test.ts",
   "scripts/stress/reads-during-pushes.test.ts",
+  "scripts/stress/shapes/shapes.test.ts",
   "scripts/stress/storage/run.test.ts",
 ]);

@@ -20,7 +20,6 @@ const SUITES: Readonly<Record<string, () => Promise<readonly Scenario[]>>> = {
   faults: async () => [(await import("../stress/cluster-faults.ts")).scenario],
   rollout: async () => (await import("../stress/rollout.ts")).ROLLOUT_SCENARIOS,
   takeover: async () => [(await import("../stress/takeover.ts")).scenario],
-  shapes: async () => (await import("../bench/shapes.ts")).SHAPE_SCENARIOS,
   files: async () => [(await import("../bench/files.ts")).scenario],
 };
 

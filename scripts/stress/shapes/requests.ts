@@ -1,8 +1,4 @@
-/**
- * The read requests that the scaling benchmark (shapes.ts) times on each of its workloads. They
- * cover common LogQL stages, aggregations and metadata routes, and are keyed by the name shown in
- * the report.
- */
+/** The requests of shapes.test.ts. They cover common LogQL stages, aggregations and metadata routes. */
 
 export interface ShapeRequest {
   /** The path relative to `/loki/api/v1/`. */

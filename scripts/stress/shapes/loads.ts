@@ -1,5 +1,5 @@
 /**
- * The workloads with which shapes.ts checks that the server scales linearly. Each "shape" is one
+ * The loads of shapes.test.ts. Each "shape" is one
  * JSON push that is extreme in one respect, such as many streams, long lines or equal timestamps.
  * Doubling `size` roughly doubles the bytes of the push.
  */
