@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { until } from "../../adapters/runtime/bun/testing/until.ts";
 import { GOLDEN } from "../../fixtures/golden/recordings.ts";
+import { MockS3 } from "../../scripts/integration/mock-s3.ts";
 import { startMoto } from "../../scripts/integration/moto.ts";
 import { TEST_KEYS } from "../../scripts/integration/s3-service.ts";
-import { startS3rver } from "../../scripts/integration/s3rver.ts";
 import { openS3 } from "../stores/s3.ts";
 import { corpusEntries, printedEntries } from "../testing/corpus.ts";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
@@ -17,7 +17,6 @@ process.env["AWS_ACCESS_KEY_ID"] = TEST_KEYS.accessKeyId;
 process.env["AWS_SECRET_ACCESS_KEY"] = TEST_KEYS.secretAccessKey;
 
 test("serve keeps its lines in S3, and query and compact work on the bucket", async (t) => {
-  // s3rver is unsuitable: it stops listing a folder once any object in it is deleted.
   const s3 = await startMoto();
   if (s3 === undefined) {
     t.skip("moto (PyPI) is not installed");
@@ -61,7 +60,7 @@ storage_config:
 });
 
 test("a bucket that Loki wrote to S3 is read from S3", async () => {
-  const s3 = await startS3rver();
+  const s3 = await new MockS3("S3").listen();
   await s3.makeBucket("golden");
   const store = `s3://golden?endpoint=${s3.endpoint}&region=us-east-1`;
   const { objects } = await openS3(store);

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { until } from "../../adapters/runtime/bun/testing/until.ts";
 import { startFaultyProxy } from "../../scripts/integration/faulty-proxy.ts";
-import { startS3rver } from "../../scripts/integration/s3rver.ts";
+import { MockS3 } from "../../scripts/integration/mock-s3.ts";
 import { bucketConfig } from "../testing/bucket-config.ts";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
 
@@ -28,7 +28,7 @@ async function withStalledFlush(
     recoverAndQuery: () => Promise<string>;
   }) => Promise<void>,
 ): Promise<void> {
-  const s3 = await startS3rver();
+  const s3 = await new MockS3("S3").listen();
   await s3.makeBucket("logs");
   const faults = { ...NO_FAULTS };
   // The last argument is the random seed.

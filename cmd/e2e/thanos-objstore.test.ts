@@ -6,8 +6,8 @@ import assert from "node:assert/strict";
 import { readdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
+import { MockS3 } from "../../scripts/integration/mock-s3.ts";
 import { TEST_KEYS } from "../../scripts/integration/s3-service.ts";
-import { startS3rver } from "../../scripts/integration/s3rver.ts";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
 
 function buildConfig(cwd: string, store: string, storeYaml: string): string {
@@ -37,7 +37,7 @@ async function assertFlushes(cwd: string, store: string, storeYaml: string): Pro
 }
 
 test("lines are flushed into the bucket that object_store.s3 names", async () => {
-  const s3 = await startS3rver();
+  const s3 = await new MockS3("S3").listen();
   try {
     await s3.makeBucket("logs");
     await inFolder(async (cwd) => {

@@ -10,7 +10,6 @@ import { readRecorded, replay } from "../../fixtures/golden/recordings.ts";
 import { diffWithRecording, type Recorded, readCorpus } from "../../fixtures/logql/recorded.ts";
 import { WITHOUT_WORKERD } from "../../scripts/integration/miniflare.ts";
 import { MockS3 } from "../../scripts/integration/mock-s3.ts";
-import { startS3rver } from "../../scripts/integration/s3rver.ts";
 import { BUCKETS, corpusEntries, entryText, getCorpusOptions } from "../testing/corpus.ts";
 import { LISTING_TTL_MS } from "./limits.ts";
 import { buildS3Bindings, type WorkerClient, withWorker } from "./testing/worker-harness.ts";
@@ -65,7 +64,7 @@ test(
   options,
   async () => {
     const requests = readRecorded("answers.json");
-    const s3 = await startS3rver();
+    const s3 = await new MockS3("S3").listen();
     await s3.makeBucket("logs");
     await withWorker({ bindings: buildS3Bindings(s3, "logs/edge") }, async (worker) => {
       // `false` reads the corpus without structured metadata.

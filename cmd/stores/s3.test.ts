@@ -6,7 +6,6 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { MockS3 } from "../../scripts/integration/mock-s3.ts";
 import { TEST_KEYS } from "../../scripts/integration/s3-service.ts";
-import { startS3rver } from "../../scripts/integration/s3rver.ts";
 import { UsageError } from "../terminal/flags.ts";
 import { openS3, openS3Options, readS3Options } from "./s3.ts";
 import { readS3Address } from "./s3-address.ts";
@@ -72,7 +71,7 @@ test("inmemory:// opens a new, empty in-memory store", async () => {
   assert.equal(await (await openS3Options({ s3: "inmemory:///x" })).get("a"), undefined);
 });
 
-const service = await startS3rver();
+const service = await new MockS3("S3").listen();
 after(() => service.close());
 await service.makeBucket("logs");
 const keys = {

@@ -81,10 +81,13 @@ export class MockS3 implements S3Service {
   }
 
   /** Listens on a free port, or on the previous port after a restart. */
-  async listen(port = Number(new URL(this.endpoint || "http://x:0").port)): Promise<this> {
-    await new Promise<void>((resolve) => this.#server.listen(port, "127.0.0.1", resolve));
+  async listen(
+    port = Number(new URL(this.endpoint || "http://x:0").port),
+    host = "127.0.0.1",
+  ): Promise<this> {
+    await new Promise<void>((resolve) => this.#server.listen(port, host, resolve));
     const address = this.#server.address();
-    this.endpoint = `http://127.0.0.1:${typeof address === "object" ? address?.port : 0}`;
+    this.endpoint = `http://${host}:${typeof address === "object" ? address?.port : 0}`;
     return this;
   }
 

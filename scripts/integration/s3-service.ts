@@ -1,5 +1,5 @@
 /**
- * The interface shared by the S3 servers that tests use, such as MinIO, moto and s3rver. Each runs
+ * The interface shared by the S3 servers that tests use, such as MinIO, moto and our mock. Each runs
  * locally and starts empty.
  */
 export interface S3Service {

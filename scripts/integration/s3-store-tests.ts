@@ -14,22 +14,22 @@ import {
   type S3Options,
   type S3Settings,
 } from "../../core/storage/objstore/s3-settings.ts";
+import { startMinio, WITHOUT_MINIO } from "./minio.ts";
 import { startMoto } from "./moto.ts";
 import { assertSameBytes, remoteStoreTests, systemDeps } from "./remote-store-tests.ts";
 import { type S3Service, TEST_KEYS } from "./s3-service.ts";
-import { startS3rver } from "./s3rver.ts";
 
 export type S3StoreFactory = (settings: S3Settings, deps: RemoteStoreDeps) => ObjectStore;
 
 const MIB = 1024 * 1024;
 
-/** Defines the tests of one adapter on each of `services`. By default it starts s3rver and moto. */
-export async function s3StoreTests(
+/** Defines the tests of one adapter on each of `services`, which `startS3Services` starts. */
+export function s3StoreTests(
   name: string,
   createStore: S3StoreFactory,
-  services?: readonly S3Service[],
-): Promise<void> {
-  for (const service of services ?? (await startServices())) {
+  services: readonly S3Service[],
+): void {
+  for (const service of services) {
     const newBucket = createBucketFactory(service);
     const open = (options: S3Options, deps = systemDeps) =>
       createStore(readS3Settings(options), deps);
@@ -83,13 +83,13 @@ export async function s3StoreTests(
       await assert.rejects(store.get("fake/a"), (error: unknown) => {
         assert.ok(error instanceof Unavailable, String(error));
         assert.match(error.message, /^get fake\/a in bucket bucket: \w+/);
-        // `S3RVER` is the test credential, which must not leak into errors.
-        assert.doesNotMatch(`${error.message} ${(error as Error).stack}`, /S3RVER/);
+        const { secretAccessKey } = service.keys ?? TEST_KEYS;
+        assert.ok(!`${error.message} ${error.stack}`.includes(secretAccessKey), "the secret leaks");
         return true;
       });
     });
 
-    // s3rver rejects requests with a skewed clock. moto does not, so this test passes trivially
+    // MinIO rejects requests with a skewed clock. moto does not, so this test passes trivially
     // there.
     test(`${title}: an hour of clock skew is corrected from the server's time`, async () => {
       const store = open(optionsFor(service, await newBucket()));
@@ -105,9 +105,7 @@ export async function s3StoreTests(
   }
 }
 
-/**
- * Tests the encryption and storage class headers. s3rver does not store them, so this needs moto.
- */
+/** Tests the encryption and storage class headers, which only moto stores without further setup. */
 function testObjectHeaders(
   title: string,
   service: S3Service,
@@ -137,14 +135,12 @@ function testObjectHeaders(
   });
 }
 
-/**
- * Starts s3rver and moto, and stops them after the tests. Registers a skipped test if moto is
- * missing.
- */
-async function startServices(): Promise<S3Service[]> {
-  const moto = await startMoto();
+/** Starts moto and MinIO, and stops them after the tests. Registers a skipped test for a missing one. */
+export async function startS3Services(): Promise<S3Service[]> {
+  const [moto, minio] = await Promise.all([startMoto(), startMinio()]);
   if (moto === undefined) test("moto", { skip: "moto is not installed (.ci/run installs it)" });
-  const services = [await startS3rver(), ...(moto === undefined ? [] : [moto])];
+  if (minio === undefined) test("MinIO", { skip: WITHOUT_MINIO });
+  const services = [moto, minio].filter((service) => service !== undefined);
   after(() => Promise.all(services.map((service) => service.close())));
   return services;
 }

@@ -1,17 +1,17 @@
 /** Runs the object store contract on the `fetch` driver, against third-party S3 servers. */
 import assert from "node:assert/strict";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { openS3Options } from "../../../cmd/stores/s3.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { Random } from "../../../core/sim/random.ts";
 import { staticCredentials } from "../../../core/storage/objstore/s3-credentials.ts";
-import { startMinio, WITHOUT_MINIO } from "../../../scripts/integration/minio.ts";
 import { testS3Compatibility } from "../../../scripts/integration/s3-compatibility-tests.ts";
 import {
   createBucketFactory,
   optionsFor,
   type S3StoreFactory,
   s3StoreTests,
+  startS3Services,
 } from "../../../scripts/integration/s3-store-tests.ts";
 import { nativeDigests as digests } from "../../runtime/bun/digests.ts";
 import { makeFetchS3Store } from "./object-store.ts";
@@ -19,16 +19,12 @@ import { makeFetchS3Store } from "./object-store.ts";
 const make: S3StoreFactory = (settings, deps) =>
   makeFetchS3Store(settings, { ...deps, digests, credentials: staticCredentials(settings.keys!) });
 
-await s3StoreTests("fetch-s3", make);
+const services = await startS3Services();
+s3StoreTests("fetch-s3", make, services);
 await testS3Compatibility("fetch-s3", make);
 
-const minio = await startMinio();
-if (minio === undefined) {
-  test("MinIO", { skip: WITHOUT_MINIO });
-} else {
-  after(() => minio.close());
-  await s3StoreTests("fetch-s3", make, [minio]);
-
+const minio = services.find(({ name }) => name === "MinIO");
+if (minio !== undefined) {
   test("on MinIO, which checks signatures, both clients agree on generated keys and ranges", async () => {
     const options = optionsFor(minio, await createBucketFactory(minio)());
     const fetchStore = await openS3Options(options, {});

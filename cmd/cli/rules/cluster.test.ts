@@ -7,8 +7,8 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { ChatService } from "../../../fixtures/ruler/chat-services.ts";
 import { freePort } from "../../../scripts/integration/free-port.ts";
+import { MockS3 } from "../../../scripts/integration/mock-s3.ts";
 import { TEST_KEYS } from "../../../scripts/integration/s3-service.ts";
-import { startS3rver } from "../../../scripts/integration/s3rver.ts";
 import { eventually } from "../../testing/external-programs.ts";
 import { inFolder, pushLines, type RunningServer, startServer } from "../../testing/process.ts";
 import {
@@ -70,7 +70,7 @@ async function countActiveMembers({ url }: RunningServer): Promise<number | unde
 }
 
 async function withMembers(rulerSettings: object, run: typeof runScenario): Promise<void> {
-  const s3 = await startS3rver();
+  const s3 = await new MockS3("S3").listen();
   await s3.makeBucket("rules");
   await inFolder((folder) =>
     withWebhook(async (hook) => {

@@ -5,8 +5,8 @@ import { test } from "node:test";
 import { Config } from "../../../core/config/config.ts";
 import type { Value } from "../../../core/config/value.ts";
 import { hasRules } from "../../../core/server/roles/ruler.ts";
+import { MockS3 } from "../../../scripts/integration/mock-s3.ts";
 import { TEST_KEYS } from "../../../scripts/integration/s3-service.ts";
-import { startS3rver } from "../../../scripts/integration/s3rver.ts";
 import { ruleStorageOpener } from "./rule-storage.ts";
 import { dropRulerWithoutStorage } from "./ruler-features.ts";
 
@@ -22,7 +22,7 @@ test("without rule storage other roles start without the ruler, and the ruler al
 });
 
 test("Loki 3's ruler_storage block selects the bucket and the key prefix", async () => {
-  const s3Server = await startS3rver();
+  const s3Server = await new MockS3("S3").listen();
   try {
     await s3Server.makeBucket("newer");
     const keys = {

@@ -10,8 +10,8 @@ import { mergeSettings, type Settings } from "../../../cmd/testing/member-settin
 import type { Testbed } from "../../harness/testbed.ts";
 import { type Daemon, startDaemon, startMemcached } from "../../integration/daemon.ts";
 import { freePorts } from "../../integration/free-port.ts";
+import { MockS3 } from "../../integration/mock-s3.ts";
 import { type S3Service, TEST_KEYS } from "../../integration/s3-service.ts";
-import { startS3rver } from "../../integration/s3rver.ts";
 import { BRIDGE_ADDRESS, type Network } from "./network.ts";
 
 export interface Topology {
@@ -43,7 +43,7 @@ export async function startTopology(
   network: Network,
 ): Promise<Topology> {
   const { folder } = testbed;
-  const s3 = await startS3rver(BRIDGE_ADDRESS);
+  const s3 = await new MockS3("S3").listen(0, BRIDGE_ADDRESS);
   testbed.defer(() => s3.close());
   await s3.makeBucket("logs");
   const memcached = await startMemcached(`${BRIDGE_ADDRESS}:${await freePorts(1)}`);
