@@ -136,7 +136,6 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "cmd/platform/workers.test.ts",
   "cmd/server/cluster/mixed-cluster.test.ts",
   "cmd/server/cluster/roles.test.ts",
-  "cmd/server/config-readers.test.ts",
   "cmd/server/ruler/ruler-network.test.ts",
   "cmd/server/storage/caches.test.ts",
   "cmd/server/unsupported-settings.test.ts",
