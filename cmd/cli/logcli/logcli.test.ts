@@ -404,6 +404,18 @@ test("flags set the tenant, tags, token and custom headers", async () => {
   });
 });
 
+test("stats of a bucket count a stream once, even if it spans several days", async () => {
+  await inFolder(async (store) => {
+    const daysAgo = (days: number) => new Date(Date.now() - days * 86_400_000).toISOString();
+    const stdin = [3, 2, 1].map((days) => `${daysAgo(days)} line\n`).join("");
+    const ingest = await lokits(["ingest", "--store", store, "--label", "a=b"], { stdin });
+    assert.equal(ingest.code, 0, ingest.stderr);
+    const { stdout } = await lokits(["stats", '{a="b"}', "--store", store, "--since", "5d"]);
+    assert.match(stdout, /entries: 3\n/);
+    assert.match(stdout, /streams: 1\n/);
+  });
+});
+
 test("labels, series, stats and volume read a bucket without a server", async () => {
   const store = ["--store", `file://${join(GOLDEN, "buckets/v13-zstd")}`];
   const names = (await lokits(["labels", ...store])).stdout.trimEnd().split("\n");
