@@ -119,13 +119,13 @@ function encodeTags(text: string): Uint8Array {
 }
 
 /** Encodes serf's leave intent. Without it, serf marks a leaving member as failed. */
-function leaveIntent(name: string): Uint8Array {
+function leaveIntent(name: string, lamportTime: number): Uint8Array {
   const out = new ByteWriter();
   out.u8(MESSAGE_TYPE.user);
   // Serf's message type 0 is a leave intent.
   out.u8(0);
   // Serf ignores an intent unless its Lamport time is later than the member's last status change.
-  writeMsgpack(out, { LTime: 100, Node: name, Prune: false });
+  writeMsgpack(out, { LTime: lamportTime, Node: name, Prune: false });
   return out.take();
 }
 
@@ -177,9 +177,11 @@ async function runScenario(key: Uint8Array<ArrayBuffer> | undefined): Promise<vo
   await waitFor("serf sees ours die", serfLists("ours failed role=two"));
   await waitFor("the other sees ours die", sees(other, "ours", "dead"));
 
-  // The intent is sent again on every poll, because serf can miss a broadcast.
+  // The intent is sent again on every poll, because serf can miss a broadcast. Each has a later time,
+  // because serf forgets an intent if it takes a slow member for dead and then sees it return.
+  let lamportTime = 100;
   await waitFor("serf hears that the other wants to leave", () => {
-    other.broadcast({ subject: "leave", bytes: leaveIntent("other") });
+    other.broadcast({ subject: "leave", bytes: leaveIntent("other", lamportTime++) });
     return serfLists("other leaving role=one")();
   });
   await other.leave(5000);

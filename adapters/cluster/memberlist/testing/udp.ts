@@ -30,10 +30,16 @@ export async function openUdpTransport(options: UdpTransportOptions): Promise<Li
   const server: Server = createServer(accept);
   const port = await listenOn(server, host, options.port);
   const packets = createSocket(host.includes(":") ? "udp6" : "udp4");
-  await bindSocket(packets, host, port).catch((error) => {
+  try {
+    await bindSocket(packets, host, port);
+  } catch (error) {
     server.close();
+    packets.close();
+    // The port that the system chose for TCP may be in use for UDP.
+    if (options.port === 0 && (error as NodeJS.ErrnoException).code === "EADDRINUSE")
+      return await openUdpTransport(options);
     throw error;
-  });
+  }
   packets.on("message", (packet, { address, port: from }) =>
     handler?.packet(joinAddress(address, from), packet),
   );
