@@ -118,8 +118,6 @@ export const FAST_PATHS = {
   /** Columns that were parsed from indexed lines are cached, if the query reads this part of a group. */
   cachedColumns: new FastPath({ minRowFraction: 1 / 64 }),
 
-  /** Metadata is not decoded if a chunk has none of the names in use. Each costs a search. */
-  unusedMetadata: new FastPath({ maxNames: 16 }),
   /** Rows that lack a rare required literal are dropped before their block is parsed. */
   blockPrefilter: new FastPath({ maxRowFraction: 1 / 8 }),
   /** Line filters run on the search kernel. The runtime finds a few plain literals faster. */

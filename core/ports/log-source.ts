@@ -427,14 +427,10 @@ export interface CompressedRows {
   readonly symbols: readonly string[];
 }
 
-/**
- * Tests the encoded metadata names and values of a chunk. If it returns false, the chunk's blocks
- * may be decoded without their metadata.
- */
-export type SymbolsTest = (symbolBytes: Uint8Array) => boolean;
-
-/** With this test, the names and values need not even be decompressed. */
-export const NEEDS_NO_METADATA: SymbolsTest = () => false;
+export interface BlockReadOptions {
+  /** Lets the block be decoded without its structured metadata. */
+  readonly skipsMetadata?: boolean;
+}
 
 /** A block with exact bounds, decoded on demand. */
 export interface BlockHandle {
@@ -453,7 +449,7 @@ export interface BlockHandle {
   /** Set if `read` decompresses the text into a new buffer, which the caller may release. */
   readonly allocatesText?: boolean;
   /** Decodes the block, which may have rows outside the requested range. Throws Corrupt on damage. */
-  read(mayNeedMetadata?: SymbolsTest): Block | Promise<Block>;
+  read(readOptions?: BlockReadOptions): Block | Promise<Block>;
   /** Returns the block's data without decoding it. Only in-memory blocks have this method. */
   readonly content?: () => Block | CompressedRows;
   /** Replaces `content` for an ingester's block that may be on its disk. */

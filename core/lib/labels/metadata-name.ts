@@ -17,17 +17,6 @@ export function metadataName(name: string): string {
   return /^[0-9]/.test(clean) ? `key_${clean}` : clean || "_";
 }
 
-/**
- * Returns a substring that all stored spellings of a normalized name share. It may be empty. For
- * `http_method`, which may be stored as `http.method`, it is `method`.
- */
-export function findSpellingInvariant(name: string): string {
-  if (name.startsWith("__")) return "__";
-  if (name.startsWith("U_")) return "";
-  const words = name.replace(/^key_/, "").split("_");
-  return words.reduce((longest, word) => (word.length > longest.length ? word : longest));
-}
-
 /** Whether some other name could normalize to this one. Every rewritten name has an underscore. */
 export function mayBeRewritten(name: string): boolean {
   return name.includes("_");

@@ -19,13 +19,12 @@ import { withAffectedRange } from "../../model/warnings.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type {
   BlockHandle,
+  BlockReadOptions,
   CompressedRows,
   InMemoryBlock,
   RowSelection,
   SpanData,
-  SymbolsTest,
 } from "../../ports/log-source.ts";
-import { NEEDS_NO_METADATA } from "../../ports/log-source.ts";
 import type { BlockMeta, ChunkTable } from "../chunk/decode.ts";
 import {
   type BlockCodecs,
@@ -86,14 +85,14 @@ function createChunkHandles(span: StoredChunkData, options: OpenOptions): BlockH
     const selected = selection?.[index] ?? "all";
     if (selected !== "all" && selected.length === 0) return [];
     const { minTime, maxTime, rows, size, uncompressedSize: bytes } = meta;
-    const read = (mayNeedMetadata?: SymbolsTest) => {
+    const read = (readOptions?: BlockReadOptions) => {
       if (stats !== undefined) {
         stats.blocksRead++;
         stats.compressedBytes += size;
         stats.decompressedLines += rows;
         stats.decompressedBytes += bytes;
       }
-      return decode(meta, selected, mayNeedMetadata).catch(rethrowWithName);
+      return decode(meta, selected, readOptions).catch(rethrowWithName);
     };
     const symbolBytes = isSparse(selected, meta) ? 0 : allSymbolBytes;
     return { minTime, maxTime, rows, bytes, symbolBytes, read };
@@ -132,17 +131,15 @@ function createBlockDecoder(
   return async (
     meta: BlockMeta,
     rows: RowSelection[number],
-    mayNeedMetadata?: SymbolsTest,
+    readOptions?: BlockReadOptions,
   ): Promise<Block> => {
     const rowCodecs = rows === "all" ? blockCodecs : withRowSelection(codecs, rows, chunk);
-    if (mayNeedMetadata === NEEDS_NO_METADATA)
+    if (readOptions?.skipsMetadata)
       return await readBlock(chunk, table, meta, undefined, rowCodecs);
     if (symbols !== undefined && rows === "all")
       return await readBlock(chunk, table, meta, symbols, rowCodecs);
     encodedSymbols ??= readEncodedSymbols(chunk, table, codecs);
     const { bytes, count } = await encodedSymbols;
-    if (mayNeedMetadata?.(bytes) === false)
-      return await readBlock(chunk, table, meta, undefined, rowCodecs);
     // A scan that skips the first block may read few of them, until it has shown otherwise.
     const skipsBlocks =
       selection !== undefined || getSymbol !== undefined || meta !== table.blocks[0];
@@ -220,10 +217,10 @@ async function decodeSelectedRows(
 export async function readBlockOrWarn(
   handle: BlockHandle,
   stats: ScanStats,
-  mayNeedMetadata?: SymbolsTest,
+  readOptions?: BlockReadOptions,
 ): Promise<Block | undefined> {
   try {
-    return await handle.read(mayNeedMetadata);
+    return await handle.read(readOptions);
   } catch (error) {
     if (!(error instanceof Corrupt)) throw error;
     const range = { fromMs: nsToMs(handle.minTime), throughMs: nsToMsCeil(handle.maxTime) };

@@ -79,7 +79,6 @@ const PROBES: Record<FastPathName, readonly [setup: string, TestRequest]> = {
     instant('sum by (user) (count_over_time({app="json"} | json | regexp `(?P<user>u\\d+)` [3h]))'),
   ],
   seriesDigests: ["indexed", instant('count(count_over_time({pod="json-0"} | json [3h]))')],
-  unusedMetadata: ["threads", COUNT],
   blockPrefilter: ["threads", instant('sum(count_over_time({app="json"} |= "u13" [3h]))')],
   needleKernel: ["threads", lines('{app="json"} |~ "(?i)panic disk"')],
   textColumns: ["threads", CAPTURES],

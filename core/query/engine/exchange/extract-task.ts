@@ -3,7 +3,7 @@ import { getExtractKernel } from "../../../lib/bytes/extract-kernel.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { listPositions } from "../../../logql/stages/selection.ts";
 import type { Codecs } from "../../../ports/codecs.ts";
-import { type BlockHandle, NEEDS_NO_METADATA } from "../../../ports/log-source.ts";
+import type { BlockHandle } from "../../../ports/log-source.ts";
 import { openSpan, readBlockOrWarn } from "../../../storage/store/open-span.ts";
 import type { ExtractedColumns } from "../operators/text/extracted-columns.ts";
 import { Extractor, type Lines } from "../operators/text/extractor.ts";
@@ -44,7 +44,7 @@ export async function runExtractTask(
     for (const handle of handles) {
       if (nextRow === endRow || isFutile()) break;
       await pacer.step();
-      const block = await readBlockOrWarn(handle, stats, NEEDS_NO_METADATA);
+      const block = await readBlockOrWarn(handle, stats, { skipsMetadata: true });
       if (block === undefined) return false;
       const rows = listPositions(Math.min(block.rows, endRow - nextRow));
       batch.push({ block, rows });

@@ -11,7 +11,7 @@ import type { Block, StreamBlock, StreamId } from "../../../model/block.ts";
 import type { DeleteRequest } from "../../../model/delete-request.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import type { Codecs } from "../../../ports/codecs.ts";
-import type { Span, StreamSpans, SymbolsTest } from "../../../ports/log-source.ts";
+import type { Span, StreamSpans } from "../../../ports/log-source.ts";
 import { inlineWorkers } from "../../../ports/workers.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { copyRows } from "../../../storage/chunk/sort.ts";
@@ -31,7 +31,6 @@ import {
   overlapsWindow,
   type ScanWindow,
 } from "../spans/scan-order.ts";
-import { createMetadataNeedTest } from "../spans/unused-metadata.ts";
 import { runExtractTask } from "./extract-task.ts";
 import {
   type FilterResult,
@@ -82,8 +81,7 @@ async function runMetricTask(task: MetricTask, context: TaskContext): Promise<Pa
   const spans = createTaskSpans(streams, window, decoder, context);
   const reservation = MemoryHolder.redeem(claim);
   try {
-    const mayNeedMetadata = createMetadataNeedTest(plan.consumers, context.search);
-    const blocks = readStreams(spans, window, decoder, mayNeedMetadata, context);
+    const blocks = readStreams(spans, window, decoder, context);
     return await aggregateBlocks(blocks, plan, createBudget(maxMemoryBytes, reservation), context);
   } finally {
     reservation.close();
@@ -99,7 +97,6 @@ async function* readStreams(
   streams: readonly StreamSpans[],
   window: ScanWindow,
   decoder: BlockDecoder,
-  mayNeedMetadata: SymbolsTest | undefined,
   context: TaskContext,
 ): AsyncGenerator<StreamBlock> {
   const pacer = new Pacer(context.clock, context.signal);
@@ -122,7 +119,7 @@ async function* readStreams(
     for (const handle of handles) {
       if (handle.rows === 0 || !overlapsWindow(handle, window)) continue;
       await pacer.step();
-      const block = await readBlockOrWarn(handle, context.stats, mayNeedMetadata);
+      const block = await readBlockOrWarn(handle, context.stats);
       if (block === undefined || block.rows === 0) continue;
       yield { stream, block };
       decoder.release(block);

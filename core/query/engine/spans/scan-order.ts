@@ -15,7 +15,12 @@ import type { ChunkRef } from "../../../model/chunk-ref.ts";
 import { getOrInsert } from "../../../model/maps.ts";
 import { msToNs, nsToMs, nsToMsCeil } from "../../../model/time.ts";
 import type { IndexedChunk } from "../../../ports/chunk-index.ts";
-import type { BlockHandle, Span, StreamSpans, SymbolsTest } from "../../../ports/log-source.ts";
+import type {
+  BlockHandle,
+  BlockReadOptions,
+  Span,
+  StreamSpans,
+} from "../../../ports/log-source.ts";
 import { isFilling } from "../../../ports/log-source.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { sliceRows, trimBlockText } from "../../../storage/chunk/replicas.ts";
@@ -350,8 +355,8 @@ export function clipBlock(
   const maxTime = minBigInt(handle.maxTime, bounds.maxTime);
   if (minTime > maxTime) return [];
   if (minTime === handle.minTime && maxTime === handle.maxTime) return [handle];
-  const read = async (mayNeedMetadata?: SymbolsTest) => {
-    const block = await handle.read(mayNeedMetadata);
+  const read = async (readOptions?: BlockReadOptions) => {
+    const block = await handle.read(readOptions);
     const { first, end } = rowsWithin(block, minTime, maxTime + 1n);
     return sliceRows(block, first, end);
   };

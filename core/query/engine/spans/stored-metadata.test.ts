@@ -1,12 +1,10 @@
 /**
- * Tests the optimization that skips decoding a stored chunk's structured metadata if a metric query
- * uses none of its names. It must change no result, even if a name is stored in another spelling,
- * such as `http.code` for `http_code`.
+ * Tests metric queries on a stored chunk's structured metadata, also if a name is stored in another
+ * spelling, such as `http.code` for `http_code`.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createLabels } from "../../../lib/labels/labels.ts";
-import { findSpellingInvariant, metadataName } from "../../../lib/labels/metadata-name.ts";
 import {
   createLayoutQuerier,
   EPOCH,
@@ -39,16 +37,7 @@ const STAGES = [
   '|~ "=."',
 ];
 
-test("every spelling of a metadata name contains the text that is searched for", () => {
-  const random = new Random(1);
-  const pieces = ["_", "__", ".", "key", "U", "a", "code", "1", "é"];
-  for (let round = 0; round < 5000; round++) {
-    const spelling = Array.from({ length: random.int(1, 5) }, () => random.pick(pieces)).join("");
-    assert.ok(spelling.includes(findSpellingInvariant(metadataName(spelling))), spelling);
-  }
-});
-
-test("stored chunks give the results and errors of lines in memory, whose metadata is always read", async () => {
+test("stored chunks give the results and errors of lines in memory", async () => {
   const random = new Random(2);
   for (const name of METADATA_NAMES) {
     const entries = Array.from({ length: 30 }, (_, second) => ({
