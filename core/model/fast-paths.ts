@@ -2,7 +2,7 @@
  * The query engine's fast paths: alternatives to a plain path that give the same result with less
  * work. Each has a switch, a counter, and the thresholds that choose it. The differential test
  * varies them and fails if a path is never taken, and scripts/bench/fast-paths.ts measures what
- * each one gains. A path must gain 10% on some workload to stay.
+ * each one gains. A path must gain 5% on some whole workload to stay.
  *
  * The state belongs to the thread, because it never affects a result and is read deep in the stages.
  */

@@ -187,7 +187,8 @@ async function store(
 }
 
 async function replicate(entries: readonly Entry[]): Promise<LogSource> {
-  const { members, source } = new TestIngesters(3, { now: NOW, codecs, settings: deps.settings });
+  const settings = { ...deps.settings, isReplicated: true };
+  const { members, source } = new TestIngesters(3, { now: NOW, codecs, settings });
   await push(
     members.map(({ ingester }) => ingester),
     entries,
