@@ -99,7 +99,7 @@ test("retention leaves Loki's bucket alone until it is confirmed, and warns with
 
 test("neither a handover, Loki's file nor a pass of the command confirms retention", () =>
   inFolder(async (cwd) => {
-    const period = `{from: 2020-01-01, store: tsdb, object_store: filesystem, schema: v13, index: {prefix: index_, period: 24h}}`;
+    const period = `{from: 2020-01-01, store: tsdb, object_store: filesystem, schema: v13, index: {prefix: loki_index_, period: 24h}}`;
     const file = `{auth_enabled: false, common: {path_prefix: data, replication_factor: 1, ring: {kvstore: {store: inmemory}}}, storage_config: {filesystem: {directory: bucket}},
  compactor: {retention_enabled: true, compaction_interval: 100ms}, limits_config: {retention_period: 48h}, schema_config: {configs: [${period}]}}`;
     writeFileSync(join(cwd, "loki.yaml"), file);

@@ -63,9 +63,17 @@ schema_config: {configs: [${periods.join(", ")}]}
 /** Replays the recorded requests and reports how many of each group match. */
 async function replayAndScore(cwd: string, recording: string): Promise<string> {
   const server = await startServer(["-config.file=loki.yaml"], { cwd });
-  const results = await replay(readRecorded(`boltdb/${recording}.answers.json`), (path) =>
-    fetch(server.url + path),
-  ).finally(() => server.stop());
+  const request = async (path: string) => {
+    const response = await fetch(server.url + path);
+    if (response.ok || !/\/index\/(stats|volume)/.test(path)) return response;
+    // Loki leaves these periods out of its sums. lokits does so only for a client that accepts a part.
+    assert.match(await response.text(), /incomplete: boltdb-shipper periods are not counted/);
+    const part = await fetch(`${server.url}${path}&strict=false`);
+    return Response.json({ ...((await part.json()) as object), warnings: undefined });
+  };
+  const results = await replay(readRecorded(`boltdb/${recording}.answers.json`), request).finally(
+    () => server.stop(),
+  );
   const scores = [...new Set(results.map(({ group }) => group))].map((name) => {
     const groupResults = results.filter(({ group }) => group === name);
     return `${name} ${groupResults.filter(({ difference }) => difference === null).length}/${groupResults.length}`;

@@ -46,8 +46,8 @@ export interface UserQuery {
   readonly isLast?: boolean;
   /** Requests structured metadata separately from stream labels. */
   readonly categorize?: boolean;
-  /** A streamed response has no statistics, so this requests pages where they are possible. */
-  readonly needsStats?: boolean;
+  /** Requests pages where they are possible. A streamed response has no statistics and no batches. */
+  readonly needsPages?: boolean;
   /** Context lines around each match. */
   readonly around: ContextSize | undefined;
   /**

@@ -185,7 +185,7 @@ export function buildUserQuery(
     isLast: isFileSearch && !isForward && !isBackward,
     // JSONL output needs the server to separate structured metadata from stream labels.
     categorize: flags.text("output") === "jsonl",
-    needsStats: flags.isEnabled("stats"),
+    needsPages: flags.isEnabled("stats") || flags.wasPassed("batch"),
     around: parseContextFlags(flags),
     explain: parseExplainFlags(flags),
   };

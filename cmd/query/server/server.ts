@@ -92,7 +92,7 @@ async function tryOpenStream(
   const expr = tryParseQuery(userQuery.text);
   const needsWholeResult = expr?.kind === "log" && expr.stages.some(isExtensionStage);
   const requiresStreaming = around !== undefined || needsWholeResult;
-  if (!requiresStreaming && (Number.isFinite(limit) || userQuery.needsStats)) return undefined;
+  if (!requiresStreaming && (Number.isFinite(limit) || userQuery.needsPages)) return undefined;
   const params = buildLogQueryParams(userQuery);
   params.set("limit", Number.isFinite(limit) ? String(limit) : "0");
   for (const [name, count] of Object.entries(around ?? {})) params.set(name, String(count));
