@@ -3,10 +3,12 @@
  * Such a file is recognised by its start and sorted when it is opened. A program's own log keeps
  * its order, because that tells more than timestamps that are slightly off.
  */
+
 import { LineBounds } from "../../../core/analysis/logfile/line-splitter.ts";
 import { LineTimestamper } from "../../../core/analysis/logfile/line-timestamper.ts";
 import type { LogReader } from "../../../core/analysis/logfile/log-reader.ts";
 import { joinEvents } from "../../../core/analysis/logfile/multiline.ts";
+import type { NumberedLine } from "../../platform/external-sort.ts";
 import type { Progress } from "../../terminal/progress.ts";
 
 /** "kept" is the order of a file that is oldest first, or that must not be sorted. */
@@ -26,6 +28,7 @@ const CONVINCING_STEPS = 8;
 const BACKWARD_RATIO = 3;
 /** Sorts the lines above the first timestamp, such as a header, before all others. */
 const HEADER_TIME = -(2n ** 63n);
+const NEWLINE = 0x0a;
 
 /**
  * Judges by the first batch, which it does not consume. Returns undefined if that is too little and
@@ -90,8 +93,9 @@ export async function sortByTime(
   order: Order,
   { createProgress, signal }: SortOptions,
 ): Promise<void> {
-  const { ExternalSort } = await import("./external-sort.ts");
-  const sort = new ExternalSort();
+  const { ExternalSort } = await import("../../platform/external-sort.ts");
+  // Many files may be merged at once, so each keeps little in memory.
+  const sort = new ExternalSort({ residentBytes: 1 << 20 });
   const progress = createProgress?.();
   // Simultaneous events are listed newest first too. A line without a time stays below its event.
   const direction = order === "newest-first" ? -1 : 1;
@@ -109,6 +113,7 @@ export async function sortByTime(
           if (earliest === undefined || event.time < earliest) earliest = event.time;
         }
         sort.add({
+          stream: 0,
           time: event.time,
           rank: event.rank,
           number,
@@ -119,7 +124,12 @@ export async function sortByTime(
       await sort.spillIfFull();
       progress?.add({ bytes: text.length, items: lineCount, totalBytes: reader.file.size ?? 0 });
     }
-    reader.replay(await sort.finish(), earliest ?? 0n);
+    const batches = await sort.finish();
+    const next = () => {
+      const { done, value } = batches.next();
+      return done ? undefined : joinLines(value);
+    };
+    reader.replay({ next, close: () => sort.close() }, earliest ?? 0n);
   } catch (error) {
     sort.close();
     reader.close();
@@ -127,6 +137,21 @@ export async function sortByTime(
   } finally {
     progress?.done();
   }
+}
+
+function joinLines(lines: readonly NumberedLine[]) {
+  const size = lines.reduce((sum, { text }) => sum + text.length + 1, 0);
+  const text = new Uint8Array(size).fill(NEWLINE);
+  const lineNumbers: number[] = [];
+  let offset = 0;
+  for (const line of lines) {
+    text.set(line.text, offset);
+    const end = offset + line.text.length;
+    // A record may span several lines.
+    for (let { number } = line; offset <= end; offset = text.indexOf(NEWLINE, offset) + 1)
+      lineNumbers.push(number++);
+  }
+  return { text, lineNumbers };
 }
 
 /** Reads the whole file, and returns its earliest timestamp or `latest`, whichever is earlier. */

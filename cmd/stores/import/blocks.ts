@@ -5,28 +5,50 @@
  */
 
 import { fromUtf8, utf8 } from "../../../core/lib/bytes/text.ts";
-import { ByteWriter } from "../../../core/lib/bytes/writer.ts";
-import type { Block, Entry } from "../../../core/model/block.ts";
+import type { Block, Entry, MetadataColumn } from "../../../core/model/block.ts";
 import type { Label } from "../../../core/model/labels.ts";
 import { MetadataBuilder } from "../../../core/model/metadata-builder.ts";
 import { concatenate } from "../../../core/storage/chunk/merge.ts";
 import { copyRows, sortedByTime } from "../../../core/storage/chunk/sort.ts";
+import type { NumberedLine } from "../../platform/external-sort.ts";
 
 export function entriesToBlock(entries: readonly Entry[]): Block {
-  const text = new ByteWriter(entries.reduce((size, { line }) => size + line.length, 1));
-  const times = new BigInt64Array(entries.length);
-  const starts = new Uint32Array(entries.length);
-  const ends = new Uint32Array(entries.length);
-  entries.forEach(({ time, line }, row) => {
-    times[row] = time;
-    starts[row] = text.size;
-    text.raw(utf8(line));
-    ends[row] = text.size;
+  return buildBlock(
+    entries.map(({ time, line, metadata }) => ({ time, text: utf8(line), metadata })),
+  );
+}
+
+/** Builds a block from sorted lines whose metadata comes from `encodeRowMetadata`. */
+export function linesToBlock(lines: readonly NumberedLine[]): Block {
+  return buildBlock(
+    lines.map(({ time, text, metadata }) => ({
+      time,
+      text,
+      metadata: metadata === undefined ? [] : (JSON.parse(fromUtf8(metadata)) as Label[]),
+    })),
+  );
+}
+
+export function encodeRowMetadata({ metadata }: Block, row: number): Uint8Array | undefined {
+  return metadata && utf8(JSON.stringify(readRowMetadata(metadata, row)));
+}
+
+function buildBlock(rows: readonly (Omit<Entry, "line"> & { text: Uint8Array })[]): Block {
+  const text = new Uint8Array(rows.reduce((size, row) => size + row.text.length, 0));
+  const times = new BigInt64Array(rows.length);
+  const starts = new Uint32Array(rows.length);
+  const ends = new Uint32Array(rows.length);
+  let offset = 0;
+  rows.forEach((row, index) => {
+    times[index] = row.time;
+    starts[index] = offset;
+    text.set(row.text, offset);
+    ends[index] = offset += row.text.length;
   });
-  const block = { rows: entries.length, times, text: text.take(), starts, ends };
-  if (entries.every(({ metadata }) => metadata.length === 0)) return block;
+  const block = { rows: rows.length, times, text, starts, ends };
+  if (rows.every(({ metadata }) => metadata.length === 0)) return block;
   const column = new MetadataBuilder();
-  for (const { metadata } of entries) {
+  for (const { metadata } of rows) {
     for (const [name, value] of metadata) column.add(name, value);
     column.endRow();
   }
@@ -35,18 +57,19 @@ export function entriesToBlock(entries: readonly Entry[]): Block {
 
 /** Decodes one row of a block to an entry object. */
 export function entryAt({ times, text, starts, ends, metadata }: Block, row: number): Entry {
-  const labels: Label[] = [];
-  if (metadata !== undefined) {
-    // Each label is a pair of indexes into the string table `symbols`: its name and its value.
-    const { symbols, pairStarts, pairs } = metadata;
-    for (let pair = pairStarts[row]!; pair < pairStarts[row + 1]!; pair++)
-      labels.push([symbols[pairs[2 * pair]!]!, symbols[pairs[2 * pair + 1]!]!]);
-  }
   return {
     time: times[row]!,
     line: fromUtf8(text, starts[row]!, ends[row]!),
-    metadata: labels,
+    metadata: metadata === undefined ? [] : readRowMetadata(metadata, row),
   };
+}
+
+/** Each label is a pair of indexes into the string table `symbols`: its name and its value. */
+function readRowMetadata({ symbols, pairStarts, pairs }: MetadataColumn, row: number): Label[] {
+  const labels: Label[] = [];
+  for (let pair = pairStarts[row]!; pair < pairStarts[row + 1]!; pair++)
+    labels.push([symbols[pairs[2 * pair]!]!, symbols[pairs[2 * pair + 1]!]!]);
+  return labels;
 }
 
 /** Copies rows [first, end), so that the original block can be freed. */

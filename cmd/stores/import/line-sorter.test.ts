@@ -11,13 +11,10 @@ import { Unavailable } from "../../../core/model/errors.ts";
 import { DAY_MS, type Schema } from "../../../core/model/schema.ts";
 import { SINGLE_TENANT } from "../../../core/model/tenant.ts";
 import { readBlock, readSymbols, readTable } from "../../../core/storage/chunk/decode.ts";
-import { getRowPairs, pairsToStrings } from "../../../core/storage/chunk/deduplicate.ts";
 import { openObject } from "../../../core/storage/chunk/object.ts";
 import type { StoredChunk } from "../../../core/storage/store/sink.ts";
-import { entriesToBlock } from "./blocks.ts";
 import { ChunkWriter } from "./chunk-writer.ts";
 import { LineSorter } from "./line-sorter.ts";
-import { SortedRunsFile } from "./sorted-runs.ts";
 
 const SCHEMA: Schema = [
   {
@@ -95,7 +92,7 @@ async function readChunkLines({ object }: StoredChunk): Promise<{ time: bigint; 
 }
 
 function countTempDirs(): number {
-  return readdirSync(tmpdir()).filter((name) => name.startsWith("lokits-ingest-")).length;
+  return readdirSync(tmpdir()).filter((name) => name.startsWith("lokits-spill-")).length;
 }
 
 const lines = fc.array(fc.record({ stream: fc.constantFrom("a", "b"), hour: fc.nat(200) }), {
@@ -164,26 +161,4 @@ test("a failing bucket aborts the import and leaves no temporary files", async (
     },
   );
   assert.equal(countTempDirs(), before);
-});
-
-test("rows that are spilled to disk keep their structured metadata", async () => {
-  // Only two of these lines fit in a 128 KiB page, so the rows span two pages.
-  const rows = entriesToBlock(
-    [1n, 2n, 3n].map((time) => ({ time, line: "x".repeat(60_000), metadata: [] })),
-  );
-  // The first row has id=ä, the second has no metadata, and the third has id=b.
-  const metadata = {
-    symbols: ["id", "ä", "b"],
-    pairStarts: Uint32Array.of(0, 1, 1, 2),
-    pairs: Uint32Array.of(0, 1, 0, 2),
-  };
-  const file = await SortedRunsFile.open();
-  const found = [] as string[];
-  // The rows are stored under stream number 0.
-  await file.add([[0, { ...rows, metadata }]]);
-  for await (const block of file.readMerged(0))
-    for (let row = 0; row < block.rows; row++)
-      found.push(pairsToStrings(getRowPairs(block.metadata, row)).join("="));
-  await file.close();
-  assert.deepEqual(found, ["id=ä", "", "id=b"]);
 });

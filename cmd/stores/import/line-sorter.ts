@@ -12,11 +12,17 @@ import type { Block, StreamId } from "../../../core/model/block.ts";
 import type { Labels } from "../../../core/model/labels.ts";
 import { withoutDuplicates } from "../../../core/storage/chunk/deduplicate.ts";
 import { pickRows } from "../../../core/storage/chunk/sort.ts";
-import { copyRowRange, entriesToBlock, sortRows } from "./blocks.ts";
+import { ExternalSort } from "../../platform/external-sort.ts";
+import {
+  copyRowRange,
+  encodeRowMetadata,
+  entriesToBlock,
+  linesToBlock,
+  sortRows,
+} from "./blocks.ts";
 import type { ChunkWriter } from "./chunk-writer.ts";
 import type { DistinctEntries } from "./distinct-entries.ts";
 import type { Batch } from "./line-reader.ts";
-import { SortedRunsFile } from "./sorted-runs.ts";
 
 /** The size limit of the main buffer, and separately of the buffer of late lines. */
 const BUFFER_BYTES = 16 << 20;
@@ -25,14 +31,9 @@ const ROW_OVERHEAD_BYTES = 16;
 
 interface StreamBuffer {
   readonly id: StreamId;
-  /** The stream's position in `#streams`, which identifies it in the spill file. */
+  /** The stream's position in `#streams`, which identifies it among the late lines. */
   readonly streamNumber: number;
   blocks: Block[];
-  /**
-   * Rows held back until `close`: those older than what was already written, or all rows in strict
-   * mode.
-   */
-  late: Block[];
   /** The timestamp of the newest line written. */
   lastWrittenTime: bigint | undefined;
 }
@@ -61,15 +62,17 @@ export class LineSorter {
   readonly #isStrict: boolean;
   readonly #maxBufferBytes: number;
   readonly #streams = new Map<string, StreamBuffer>();
-  #spillFile: SortedRunsFile | undefined;
+  /** Rows held back until `close`: those older than what was written, or all in strict mode. */
+  readonly #late: ExternalSort;
   #bufferedBytes = 0;
-  #lateBytes = 0;
+  #lateRows = 0;
 
   constructor(writer: SortedWriter, options: SorterOptions = {}) {
     this.#isStrict = options.isStrict ?? false;
     this.#writer = writer;
     this.#distinct = options.distinct;
     this.#maxBufferBytes = options.maxBufferBytes ?? BUFFER_BYTES;
+    this.#late = new ExternalSort({ runBytes: this.#maxBufferBytes });
   }
 
   async send({ streams }: Batch): Promise<void> {
@@ -83,7 +86,7 @@ export class LineSorter {
     if (buffer === undefined) {
       const id = { labels, fingerprint: fingerprint(labels) };
       const streamNumber = this.#streams.size;
-      buffer = { id, streamNumber, blocks: [], late: [], lastWrittenTime: undefined };
+      buffer = { id, streamNumber, blocks: [], lastWrittenTime: undefined };
       this.#streams.set(key, buffer);
     }
     buffer.blocks.push(rows);
@@ -96,11 +99,10 @@ export class LineSorter {
       await this.#writeOldest(1);
       // Flush the open chunks first, because the late lines are older than their content.
       await this.#writer.flush();
-      if (this.#spillFile === undefined) await this.#writeLate();
-      else await this.#writeRuns(this.#spillFile);
+      await this.#writeLate();
       await this.#writer.close();
     } finally {
-      await this.#spillFile?.close();
+      this.#late.close();
     }
   }
 
@@ -112,11 +114,7 @@ export class LineSorter {
       const block = sortRows(buffer.blocks);
       buffer.blocks = [];
       const lateRows = this.#countLateRows(buffer, block);
-      if (lateRows > 0) {
-        const late = copyRowRange(block, 0, lateRows);
-        buffer.late.push(late);
-        this.#lateBytes += estimateBytes(late);
-      }
+      if (lateRows > 0) await this.#holdBack(buffer, copyRowRange(block, 0, lateRows));
       const end = lateRows + Math.ceil((block.rows - lateRows) * fraction);
       if (end > lateRows) {
         await this.#write(buffer.id, copyRowRange(block, lateRows, end));
@@ -127,7 +125,6 @@ export class LineSorter {
       buffer.blocks.push(rest);
       this.#bufferedBytes += estimateBytes(rest);
     }
-    if (this.#lateBytes >= this.#maxBufferBytes) await this.#spill();
   }
 
   /** Returns how many rows at the start of a sorted block must be held back. */
@@ -142,34 +139,26 @@ export class LineSorter {
     return this.#writer.write(stream, rows);
   }
 
-  async #spill(): Promise<void> {
-    this.#spillFile ??= await SortedRunsFile.open();
-    await this.#spillFile.add(this.#takeLate());
-    this.#lateBytes = 0;
-  }
-
-  *#takeLate(): Generator<readonly [number, Block]> {
-    for (const buffer of this.#streams.values()) {
-      if (buffer.late.length === 0) continue;
-      const block = sortRows(buffer.late);
-      buffer.late = [];
-      yield [buffer.streamNumber, block];
-    }
+  async #holdBack({ streamNumber: stream }: StreamBuffer, block: Block): Promise<void> {
+    for (let row = 0; row < block.rows; row++)
+      this.#late.add({
+        stream,
+        time: block.times[row]!,
+        rank: 0,
+        number: this.#lateRows++,
+        text: block.text.subarray(block.starts[row], block.ends[row]),
+        metadata: encodeRowMetadata(block, row),
+      });
+    await this.#late.spillIfFull();
   }
 
   async #writeLate(): Promise<void> {
     const byNumber = [...this.#streams.values()];
-    for (const [streamNumber, block] of this.#takeLate()) {
-      await this.#write(byNumber[streamNumber]!.id, block);
-    }
-  }
-
-  async #writeRuns(runs: SortedRunsFile): Promise<void> {
-    await this.#spill();
-    const byNumber = [...this.#streams.values()];
-    for (const streamNumber of runs.streams()) {
-      for await (const block of runs.readMerged(streamNumber)) {
-        await this.#write(byNumber[streamNumber]!.id, block);
+    for (const lines of await this.#late.finish()) {
+      for (let start = 0, end = 0; start < lines.length; start = end) {
+        const { stream } = lines[start]!;
+        while (lines[end]?.stream === stream) end++;
+        await this.#write(byNumber[stream]!.id, linesToBlock(lines.slice(start, end)));
       }
     }
   }

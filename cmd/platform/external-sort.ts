@@ -1,20 +1,22 @@
 /**
- * Sorts the lines of a file by time in bounded memory, and keeps their line numbers. Sorted runs go
- * to a temporary file in frames. The merge holds one frame of each run that it has reached.
+ * Sorts lines by time in bounded memory, for queries of files and for imports. Sorted runs go to a
+ * temporary file in frames. The merge holds one frame of each run that it has reached.
  */
 import { closeSync, readSync, writeFileSync } from "node:fs";
 import { setImmediate } from "node:timers/promises";
-import { openUnnamedFile } from "../../../adapters/disk/unnamed-file.ts";
-import type { Replay } from "../../../core/analysis/logfile/log-reader.ts";
-import { Heap } from "../../../core/query/engine/operators/heap.ts";
+import { openUnnamedFile } from "../../adapters/disk/unnamed-file.ts";
+import { Heap } from "../../core/query/engine/operators/heap.ts";
 
-/** Lines are ordered by time, then by rank, then by number. */
+/** Lines are ordered by stream, then by time, rank and number. */
 export interface NumberedLine {
+  readonly stream: number;
   readonly time: bigint;
   readonly rank: number;
   readonly number: number;
   /** Without a final newline. It must stay unchanged until the sort ends. */
   readonly text: Uint8Array;
+  /** Bytes that stay with the line. */
+  readonly metadata?: Uint8Array | undefined;
 }
 
 interface Run {
@@ -24,39 +26,46 @@ interface Run {
 }
 
 const RUN_BYTES = 8 << 20;
-/** Many files may be merged at once, so each keeps at most this share of a run in memory. */
-const RESIDENT_SHARE = 1 / 8;
 const FRAME_BYTES = 1 << 16;
 const LINE_OVERHEAD_BYTES = 150;
-/** In a frame, each text follows its time, rank and number (8 bytes each) and its length (4). */
-const KEY_BYTES = 28;
+/**
+ * In a frame, a line has its time, rank and number (8 bytes each), its stream and the lengths of its
+ * text and metadata (4 each), and then those two.
+ */
+const KEY_BYTES = 36;
 const NOT_LOADED = new Uint8Array(0);
-const NEWLINE = 0x0a;
 
 export class ExternalSort {
   readonly #runBytes: number;
+  readonly #residentBytes: number;
   readonly #runs = new Heap<Run>((a, b) => compareLines(a.head, b.head) < 0);
   #lines: NumberedLine[] = [];
   #bytes = 0;
   #descriptor: number | undefined;
   #fileBytes = 0;
 
-  constructor({ runBytes = RUN_BYTES } = {}) {
+  /** A last run of less than `residentBytes` stays in memory. */
+  constructor({
+    runBytes = RUN_BYTES,
+    residentBytes = runBytes,
+  }: { runBytes?: number; residentBytes?: number } = {}) {
+    this.#residentBytes = residentBytes;
     this.#runBytes = runBytes;
   }
 
   add(line: NumberedLine): void {
     this.#lines.push(line);
-    this.#bytes += line.text.length + LINE_OVERHEAD_BYTES;
+    this.#bytes += measure(line) + LINE_OVERHEAD_BYTES;
   }
 
   async spillIfFull(): Promise<void> {
     if (this.#bytes >= this.#runBytes) await this.#endRun();
   }
 
-  async finish(): Promise<Replay> {
+  /** Returns the sorted lines in batches. */
+  async finish(): Promise<Generator<NumberedLine[]>> {
     if (this.#lines.length > 0) await this.#endRun();
-    return { next: () => this.#mergeBatch(), close: () => this.close() };
+    return this.#merge();
   }
 
   close(): void {
@@ -66,8 +75,7 @@ export class ExternalSort {
 
   async #endRun(): Promise<void> {
     const lines = this.#lines.sort(compareLines);
-    const rest =
-      this.#bytes > RESIDENT_SHARE * this.#runBytes ? this.#spill(lines) : lines.values();
+    const rest = this.#bytes >= this.#residentBytes ? this.#spill(lines) : lines.values();
     this.#runs.push({ head: { ...lines[0]!, text: NOT_LOADED }, rest });
     this.#lines = [];
     this.#bytes = 0;
@@ -79,8 +87,7 @@ export class ExternalSort {
     const offsets = [this.#fileBytes];
     for (let start = 0, end = 0; start < lines.length; start = end) {
       let size = 0;
-      while (end < lines.length && size < FRAME_BYTES)
-        size += KEY_BYTES + lines[end++]!.text.length;
+      while (end < lines.length && size < FRAME_BYTES) size += KEY_BYTES + measure(lines[end++]!);
       this.#append(encodeFrame(lines.slice(start, end), size));
       offsets.push(this.#fileBytes);
     }
@@ -94,7 +101,7 @@ export class ExternalSort {
       this.#fileBytes += frame.length;
     } catch (cause) {
       throw new Error(
-        `sorting a file by time needs room in $TMPDIR (--plain reads it unsorted): ${(cause as Error).message}`,
+        `sorting by time needs room in $TMPDIR (query --plain reads a file unsorted): ${(cause as Error).message}`,
         { cause },
       );
     }
@@ -108,40 +115,61 @@ export class ExternalSort {
     }
   }
 
-  #mergeBatch(): ReturnType<Replay["next"]> {
-    const lines: NumberedLine[] = [];
+  *#merge(): Generator<NumberedLine[]> {
+    let lines: NumberedLine[] = [];
     let size = 0;
-    while (size < FRAME_BYTES && this.#runs.size > 0) {
-      const run = this.#runs.pop()!;
-      if (run.head.text !== NOT_LOADED) {
-        lines.push(run.head);
-        size += run.head.text.length + 1;
+    for (let run = this.#runs.pop(); run !== undefined; run = this.#runs.pop()) {
+      // Logs are nearly sorted, so a run usually stays ahead of the others for many lines.
+      const other = this.#runs.peek()?.head;
+      for (;;) {
+        if (run.head.text !== NOT_LOADED) {
+          lines.push(run.head);
+          size += measure(run.head) + 1;
+        }
+        if (size >= FRAME_BYTES) {
+          yield lines;
+          lines = [];
+          size = 0;
+        }
+        const { value, done } = run.rest.next();
+        if (done) break;
+        run.head = value;
+        if (other !== undefined && compareLines(value, other) > 0) {
+          this.#runs.push(run);
+          break;
+        }
       }
-      const { value, done } = run.rest.next();
-      if (done) continue;
-      run.head = value;
-      this.#runs.push(run);
     }
-    return size === 0 ? undefined : joinLines(lines, size);
+    if (lines.length > 0) yield lines;
   }
 }
 
 function compareLines(a: NumberedLine, b: NumberedLine): number {
+  if (a.stream !== b.stream) return a.stream - b.stream;
   if (a.time !== b.time) return a.time < b.time ? -1 : 1;
   return a.rank - b.rank || a.number - b.number;
+}
+
+function measure({ text, metadata }: NumberedLine): number {
+  return text.length + (metadata?.length ?? 0);
 }
 
 function encodeFrame(lines: readonly NumberedLine[], size: number): Uint8Array {
   const frame = new Uint8Array(size);
   const view = new DataView(frame.buffer);
   let offset = 0;
-  for (const { time, rank, number, text } of lines) {
+  for (const { stream, time, rank, number, text, metadata } of lines) {
     view.setBigInt64(offset, time);
     view.setFloat64(offset + 8, rank);
     view.setFloat64(offset + 16, number);
-    view.setUint32(offset + 24, text.length);
+    view.setUint32(offset + 24, stream);
+    view.setUint32(offset + 28, text.length);
+    view.setUint32(offset + 32, metadata?.length ?? 0);
     frame.set(text, offset + KEY_BYTES);
     offset += KEY_BYTES + text.length;
+    if (metadata === undefined) continue;
+    frame.set(metadata, offset);
+    offset += metadata.length;
   }
   return frame;
 }
@@ -149,27 +177,16 @@ function encodeFrame(lines: readonly NumberedLine[], size: number): Uint8Array {
 function* decodeFrame(frame: Uint8Array): Generator<NumberedLine> {
   const view = new DataView(frame.buffer);
   for (let offset = 0; offset < frame.length; ) {
-    const end = offset + KEY_BYTES + view.getUint32(offset + 24);
+    const textEnd = offset + KEY_BYTES + view.getUint32(offset + 28);
+    const end = textEnd + view.getUint32(offset + 32);
     yield {
+      stream: view.getUint32(offset + 24),
       time: view.getBigInt64(offset),
       rank: view.getFloat64(offset + 8),
       number: view.getFloat64(offset + 16),
-      text: frame.subarray(offset + KEY_BYTES, end),
+      text: frame.subarray(offset + KEY_BYTES, textEnd),
+      metadata: end > textEnd ? frame.subarray(textEnd, end) : undefined,
     };
     offset = end;
   }
-}
-
-function joinLines(lines: readonly NumberedLine[], size: number) {
-  const text = new Uint8Array(size).fill(NEWLINE);
-  const lineNumbers: number[] = [];
-  let offset = 0;
-  for (const line of lines) {
-    text.set(line.text, offset);
-    const end = offset + line.text.length;
-    // A record may span several lines.
-    for (let { number } = line; offset <= end; offset = text.indexOf(NEWLINE, offset) + 1)
-      lineNumbers.push(number++);
-  }
-  return { text, lineNumbers };
 }
