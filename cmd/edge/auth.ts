@@ -99,5 +99,5 @@ async function createAdminToken(token: string) {
     admin: allTenants,
     defaultTenant: SINGLE_TENANT,
   });
-  return { name: "LOKITS_TOKEN", digest: await sha256(token), grants };
+  return { name: "LOKITS_TOKEN", digest: sha256(token), grants };
 }

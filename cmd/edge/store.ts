@@ -11,7 +11,6 @@ import { BadRequest } from "../../core/model/errors.ts";
 import type { Logger } from "../../core/ports/logger.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
 import { readAzureSettings } from "../../core/storage/objstore/azure-settings.ts";
-import { portableDigests as digests } from "../../core/storage/objstore/digests.ts";
 import {
   parseGoogleCredentials,
   readGcsSettings,
@@ -67,7 +66,7 @@ async function openS3(address: string, bindings: Bindings, deps: StoreDeps): Pro
   const { makeFetchS3Store } = await import("../../adapters/objstore/s3/object-store.ts");
   const credentials = staticCredentials(keys);
   return bucketView(
-    makeFetchS3Store({ ...settings, keys }, { ...deps, credentials, digests }),
+    makeFetchS3Store({ ...settings, keys }, { ...deps, credentials }),
     prefix,
     settings.chunkDelimiter,
   );

@@ -1,9 +1,8 @@
 /**
- * Builds the dependencies that all remote object store clients share: clock, randomness, fetch,
- * digests and telemetry.
+ * Builds the dependencies that all remote object store clients share: clock, randomness, fetch
+ * and telemetry.
  */
 
-import { nativeDigests } from "../../adapters/runtime/bun/digests.ts";
 import type { RemoteStoreDeps } from "../../core/storage/objstore/open.ts";
 import { systemFetch } from "../platform/network.ts";
 import { runtime } from "../platform/runtime.ts";
@@ -19,7 +18,6 @@ export function createRemoteStoreDeps(
     clock,
     random,
     fetch: systemFetch,
-    digests: nativeDigests,
     ...createStoreTelemetry(kind, telemetry),
     ...(telemetry.maxAttempts !== undefined && { maxAttempts: telemetry.maxAttempts }),
   } satisfies RemoteStoreDeps;

@@ -3,7 +3,7 @@
  * Type-only and dynamic imports count too: they also tie files together for a reader.
  */
 import { readdirSync, readFileSync } from "node:fs";
-import { dirname, join, relative, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 
 /**
  * The layers within each folder, from low to high. In "a < b c", both b and c may import a, but
@@ -52,6 +52,10 @@ const PLATFORM_ENTRY_POINTS = [
   "cmd/background-thread.ts",
 ];
 
+/** The built-in modules that core may import. Bun, Node, Deno and the edge worker all have them. */
+const SHARED_BUILTINS = ["node:buffer", "node:crypto", "node:stream", "node:zlib"];
+const WEB_UI = "cmd/ui/main.tsx";
+
 const root = resolve(import.meta.dirname, "../..");
 const graph = readImportGraph();
 const problems = findCycles(graph).map((cycle) => `cycle: ${cycle.join(" -> ")}`);
@@ -62,9 +66,29 @@ for (const [from, targets] of graph) {
     if (violation !== undefined) problems.push(`${from} imports ${to}: ${violation}`);
   }
 }
+problems.push(...checkBuiltins());
 for (const problem of problems) console.error(problem);
 console.log(`layers: ${problems.length === 0 ? "no" : problems.length} violations`);
 process.exit(problems.length === 0 ? 0 : 1);
+
+/** The bundler would silently give the web UI a large polyfill for a built-in module. */
+function checkBuiltins(): string[] {
+  const inWebUi = new Set([WEB_UI]);
+  for (const file of inWebUi)
+    for (const path of listImports(file, { includesTypes: false }))
+      if (/^\..*\.tsx?$/.test(path)) inWebUi.add(join(dirname(file), path));
+  return [...graph.keys()]
+    .filter((file) => inWebUi.has(file) || (file.startsWith("core/") && !TEST_CODE.test(file)))
+    .flatMap((file) =>
+      listImports(file, { includesTypes: true })
+        .filter((name) => name.startsWith("node:"))
+        .filter((name) => inWebUi.has(file) || !SHARED_BUILTINS.includes(name))
+        .map(
+          (name) =>
+            `${file} imports ${name}: ${inWebUi.has(file) ? "the web UI bundles this file" : `core may import only ${SHARED_BUILTINS.join(", ")}`}`,
+        ),
+    );
+}
 
 function checkAdapter(from: string, to: string): string | undefined {
   if (!from.startsWith("adapters/")) return undefined;
@@ -123,15 +147,22 @@ function readImportGraph(): Map<string, string[]> {
   for (const folder of ["core", "adapters", "cmd", "scripts", "fixtures"]) {
     for (const name of readdirSync(join(root, folder), { recursive: true, encoding: "utf8" })) {
       if (!/\.tsx?$/.test(name)) continue;
-      const file = join(root, folder, name);
-      const text = readFileSync(file, "utf8");
-      // The pattern captures the relative path of a static import, a dynamic import or a re-export.
-      const imports = text.matchAll(/(?:from|import)\s*\(?\s*"(\.{1,2}\/[^"]+)"/g);
+      const file = join(folder, name);
+      const paths = listImports(file, { includesTypes: true }).filter((path) => path[0] === ".");
       graph.set(
-        relative(root, file),
-        Array.from(imports, ([, path]) => relative(root, resolve(dirname(file), path!))),
+        file,
+        paths.map((path) => join(dirname(file), path)),
       );
     }
   }
   return graph;
+}
+
+/** Lists the modules of a file's static imports, dynamic imports and re-exports. */
+function listImports(file: string, { includesTypes }: { includesTypes: boolean }): string[] {
+  const text = readFileSync(join(root, file), "utf8");
+  const imports = (includesTypes ? text : text.replace(/^import type [^;]*;/gm, "")).matchAll(
+    /(?:from|import)\s*\(?\s*"((?:\.{1,2}\/|node:)[^"]+)"/g,
+  );
+  return Array.from(imports, ([, name]) => name!);
 }

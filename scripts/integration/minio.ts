@@ -8,7 +8,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { Signer, UNSIGNED_PAYLOAD } from "../../adapters/objstore/s3/sign.ts";
-import { nativeDigests } from "../../adapters/runtime/bun/digests.ts";
 import { eventually } from "../../cmd/testing/external-programs.ts";
 import { startEmulator, TOOLS_DIR } from "./emulator.ts";
 import { freePort } from "./free-port.ts";
@@ -73,7 +72,7 @@ export async function startMinio({
       headers: {},
       bodyHash: UNSIGNED_PAYLOAD,
     };
-    const headers = new Signer("s3", nativeDigests).sign(request, {
+    const headers = new Signer("s3").sign(request, {
       keys: ROOT_KEYS,
       region: "us-east-1",
       timeMs: Date.now(),

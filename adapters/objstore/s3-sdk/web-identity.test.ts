@@ -7,7 +7,6 @@ import { MockS3 } from "../../../scripts/integration/mock-s3.ts";
 import { systemDeps } from "../../../scripts/integration/remote-store-tests.ts";
 import { startTokenServer, stsResponse } from "../../../scripts/integration/token-server.ts";
 import { webIdentityTests } from "../../../scripts/integration/web-identity-tests.ts";
-import { nativeDigests as digests } from "../../runtime/bun/digests.ts";
 import { makeFetchS3Store } from "../s3/object-store.ts";
 import { chainCredentials } from "./credentials.ts";
 import { makeS3Store } from "./object-store.ts";
@@ -25,7 +24,7 @@ for (const [name, make] of [
     process.env["AWS_WEB_IDENTITY_TOKEN_FILE"] = tokenFile;
     process.env["AWS_ENDPOINT_URL_STS"] = stsEndpoint;
     const credentials = chainCredentials({ region: "us-east-1" }, {}, clock);
-    return make(settings, { ...systemDeps, digests, credentials });
+    return make(settings, { ...systemDeps, credentials });
   });
 }
 

@@ -1,8 +1,8 @@
 /** Sends signed S3 requests, correcting for a wrong region or clock skew. */
 
+import { sha256Hex } from "../../../core/lib/bytes/digest.ts";
 import type { Fetch } from "../../../core/lib/net/transport.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
-import type { Digests } from "../../../core/ports/digests.ts";
 import type { Attempt, ObjectLocation } from "../../../core/storage/objstore/driver.ts";
 import {
   codeForStatus,
@@ -19,7 +19,6 @@ import { buildUrl, type Query } from "./url.ts";
 export interface SigningDeps {
   readonly clock: Clock;
   readonly credentials: AwsCredentials;
-  readonly digests: Digests;
   readonly fetch?: Fetch;
 }
 
@@ -54,7 +53,7 @@ export class SignedHttp {
   constructor(settings: S3Settings, deps: SigningDeps) {
     this.#settings = settings;
     this.#deps = deps;
-    this.#signer = new Signer("s3", deps.digests);
+    this.#signer = new Signer("s3");
   }
 
   /**
@@ -98,7 +97,7 @@ export class SignedHttp {
 
   #bodyHash(url: URL, body: Uint8Array | undefined): string {
     if (body === undefined) return EMPTY_SHA256;
-    return url.protocol === "https:" ? UNSIGNED_PAYLOAD : this.#deps.digests.sha256Hex(body);
+    return url.protocol === "https:" ? UNSIGNED_PAYLOAD : sha256Hex(body);
   }
 
   /**

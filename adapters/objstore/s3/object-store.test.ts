@@ -13,11 +13,10 @@ import {
   s3StoreTests,
   startS3Services,
 } from "../../../scripts/integration/s3-store-tests.ts";
-import { nativeDigests as digests } from "../../runtime/bun/digests.ts";
 import { makeFetchS3Store } from "./object-store.ts";
 
 const make: S3StoreFactory = (settings, deps) =>
-  makeFetchS3Store(settings, { ...deps, digests, credentials: staticCredentials(settings.keys!) });
+  makeFetchS3Store(settings, { ...deps, credentials: staticCredentials(settings.keys!) });
 
 const services = await startS3Services();
 s3StoreTests("fetch-s3", make, services);

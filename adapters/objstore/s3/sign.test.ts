@@ -2,9 +2,10 @@
  * Tests request signing against the examples in "Authenticating Requests: Using the Authorization
  * Header" of the S3 API reference.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableDigests } from "../../../core/storage/objstore/digests.ts";
+import { sha256Hex } from "../../../core/lib/bytes/digest.ts";
 import { Signer, type UnsignedRequest } from "./sign.ts";
 
 const KEYS = {
@@ -15,7 +16,7 @@ const EMPTY_SHA256 = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b78
 
 async function signRequest(request: Partial<UnsignedRequest> & { path: string }): Promise<string> {
   const { path, ...rest } = request;
-  const headers = new Signer("s3", portableDigests).sign(
+  const headers = new Signer("s3").sign(
     {
       method: "GET",
       url: new URL(`https://examplebucket.s3.amazonaws.com${path}`),
@@ -39,7 +40,7 @@ test("sign() gives the signature of AWS's GET Object example", async () => {
 });
 
 test("sign() gives the signature of AWS's PUT Object example", async () => {
-  const bodyHash = portableDigests.sha256Hex(new TextEncoder().encode("Welcome to Amazon S3."));
+  const bodyHash = sha256Hex(new TextEncoder().encode("Welcome to Amazon S3."));
   const headers = {
     date: "Fri, 24 May 2013 00:00:00 GMT",
     "x-amz-storage-class": "REDUCED_REDUNDANCY",

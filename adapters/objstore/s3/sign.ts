@@ -7,8 +7,8 @@
  *     key                HMAC of day, region, service and "aws4_request", each keyed by the one before
  */
 
+import { hmacSha256, sha256Hex } from "../../../core/lib/bytes/digest.ts";
 import { toHex, utf8 } from "../../../core/lib/bytes/text.ts";
-import type { Digests } from "../../../core/ports/digests.ts";
 import type { StaticKeys } from "../../../core/storage/objstore/s3-url.ts";
 
 export interface UnsignedRequest {
@@ -33,13 +33,11 @@ export const UNSIGNED_PAYLOAD = "UNSIGNED-PAYLOAD";
 
 export class Signer {
   readonly #service: string;
-  readonly #digests: Digests;
   /** The cached signing key. Deriving a key takes four HMACs, and it stays valid for a day. */
   #derived: { secret: string; scope: string; key: Uint8Array } | undefined;
 
-  constructor(service: string, digests: Digests) {
+  constructor(service: string) {
     this.#service = service;
-    this.#digests = digests;
   }
 
   /**
@@ -50,7 +48,6 @@ export class Signer {
     { method, url, headers: requestHeaders, bodyHash }: UnsignedRequest,
     { keys, region, timeMs }: SigningOptions,
   ): Record<string, string> {
-    const { sha256Hex, hmacSha256 } = this.#digests;
     // The format is `20130524T000000Z`, whose first eight characters are the day.
     const time = new Date(timeMs).toISOString().replace(/[-:]|\.\d{3}/g, "");
     const headers: Record<string, string> = {
@@ -80,7 +77,7 @@ export class Signer {
   #signingKey(secret: string, scope: string): Uint8Array {
     if (this.#derived?.secret === secret && this.#derived.scope === scope) return this.#derived.key;
     let key: Uint8Array = utf8(`AWS4${secret}`);
-    for (const word of scope.split("/")) key = this.#digests.hmacSha256(key, word);
+    for (const word of scope.split("/")) key = hmacSha256(key, word);
     this.#derived = { secret, scope, key };
     return key;
   }

@@ -130,7 +130,7 @@ async function readToken(item: Item, index: number, read: ReadText): Promise<Sto
       `auth.tokens[${index}].token_file ${file} has ${token.length} characters, want ${MIN_TOKEN_LENGTH}`,
     );
   }
-  return { name, digest: await sha256(token), grants };
+  return { name, digest: sha256(token), grants };
 }
 
 function readCertificate(item: Item, index: number): KnownCertificate {

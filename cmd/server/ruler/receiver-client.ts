@@ -3,11 +3,12 @@
  * endpoint). On top of Prometheus's `http_config`, it supports AWS request signing (`sigv4`), Azure
  * AD tokens (`azuread`) and custom headers (`http_headers`).
  */
+
 import { readFileSync } from "node:fs";
 import { Signer } from "../../../adapters/objstore/s3/sign.ts";
 import type { TokenSource } from "../../../adapters/objstore/token.ts";
-import { nativeDigests } from "../../../adapters/runtime/bun/digests.ts";
 import type { Item } from "../../../core/config/value.ts";
+import { sha256Hex } from "../../../core/lib/bytes/digest.ts";
 import type { PostRequest } from "../../../core/ruler/send/endpoint.ts";
 import { AZURE_CLOUDS } from "../../../core/ruler/send/remote-write-keys.ts";
 import { hasBlock } from "../../../core/ruler/send/untyped-block.ts";
@@ -53,7 +54,7 @@ export class ReceiverClient {
         method,
         url: new URL(url),
         headers,
-        bodyHash: nativeDigests.sha256Hex(body),
+        bodyHash: sha256Hex(body),
       };
       headers = signer.sign(request, {
         keys: await credentials.keys(),
@@ -106,7 +107,7 @@ async function awsSigning(httpConfig: Item, env = process.env): Promise<AwsSigni
     stsFips: httpConfig["sigv4.use_fips_sts_endpoint"] === true,
   };
   // "aps" is the signing name of Amazon Managed Service for Prometheus.
-  const signer = new Signer(setting("service_name") || "aps", nativeDigests);
+  const signer = new Signer(setting("service_name") || "aps");
   return { region, signer, credentials: await awsCredentials(identity, env) };
 }
 

@@ -4,7 +4,8 @@
  * concurrent changes.
  */
 
-import { crc32 } from "../../lib/bytes/crc32.ts";
+// node:zlib has crc32 only from Node 20.15 on.
+import CRC32 from "crc-32";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { ProtoReader, ProtoWriter } from "../../lib/bytes/proto.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
@@ -95,7 +96,7 @@ export class KeyValueStore implements GossipApplication {
    * skipped.
    */
   handleMessage(payload: Uint8Array): void {
-    const hash = crc32(payload);
+    const hash = CRC32.buf(payload) >>> 0;
     if (this.#recentHashes.has(hash)) return;
     if (this.#recentHashes.size >= MAX_RECENT_HASHES) this.#recentHashes.clear();
     this.#recentHashes.add(hash);

@@ -3,7 +3,7 @@
  * other. As in Loki, a generator seeded with the tenant's name picks positions on the ring.
  */
 
-import { md5 } from "../../lib/bytes/md5.ts";
+import { md5 } from "../../lib/bytes/digest.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import type { RingInstance } from "../../ports/ring.ts";
 import { GoRandom } from "./go-random.ts";

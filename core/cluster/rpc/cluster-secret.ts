@@ -2,9 +2,7 @@
  * Lets cluster members authenticate each other. From their shared secret it derives short-lived
  * tokens for calls, and keys for encrypting gossip. The secret itself is never sent.
  */
-import { hmac } from "@noble/hashes/hmac.js";
-import { sha256 } from "@noble/hashes/sha2.js";
-import { equalDigests } from "../../lib/bytes/digest.ts";
+import { equalDigests, hmacSha256 } from "../../lib/bytes/digest.ts";
 import { toHex, utf8 } from "../../lib/bytes/text.ts";
 import type { Clock } from "../../ports/clock.ts";
 
@@ -50,7 +48,7 @@ export class ClusterSecret {
 
   /** Derives one AES-256 gossip key from each secret. The first key is used for encryption. */
   gossipKeys(): Uint8Array<ArrayBuffer>[] {
-    return this.#secrets.map((secret) => hmac(sha256, secret, "lokits gossip").slice());
+    return this.#secrets.map((secret) => hmacSha256(secret, "lokits gossip"));
   }
 
   #minute(): number {
@@ -59,5 +57,5 @@ export class ClusterSecret {
 }
 
 function sign(secret: string, minute: number): string {
-  return `${minute}.${toHex(hmac(sha256, secret, `lokits member ${minute}`))}`;
+  return `${minute}.${toHex(hmacSha256(secret, `lokits member ${minute}`))}`;
 }

@@ -1,14 +1,25 @@
-/** SHA-256 of strings, and constant-time comparison of digests. */
-import { utf8 } from "./text.ts";
+/** Cryptographic hashes. A string is hashed as UTF-8. */
+import { createHash, createHmac, timingSafeEqual } from "node:crypto";
 
-export async function sha256(text: string): Promise<Uint8Array> {
-  return new Uint8Array(await crypto.subtle.digest("SHA-256", utf8(text)));
+type Data = Uint8Array | string;
+
+export function sha256(data: Data): Uint8Array<ArrayBuffer> {
+  return new Uint8Array(createHash("sha256").update(data).digest());
 }
 
+export function sha256Hex(data: Data): string {
+  return createHash("sha256").update(data).digest("hex");
+}
+
+export function md5(data: Data): Uint8Array<ArrayBuffer> {
+  return new Uint8Array(createHash("md5").update(data).digest());
+}
+
+export function hmacSha256(key: Data, data: Data): Uint8Array<ArrayBuffer> {
+  return new Uint8Array(createHmac("sha256", key).update(data).digest());
+}
+
+/** Compares in constant time. */
 export function equalDigests(left: Uint8Array, right: Uint8Array): boolean {
-  let difference = left.length ^ right.length;
-  for (let index = 0; index < left.length; index++) {
-    difference |= left[index]! ^ (right[index] ?? 0);
-  }
-  return difference === 0;
+  return left.length === right.length && timingSafeEqual(left, right);
 }

@@ -1,6 +1,6 @@
 /** Prometheus relabelling: a sequence of rules that change, keep or drop a target's labels. */
 // Prometheus defines hashmod in terms of MD5.
-import { md5 } from "@noble/hashes/legacy.js";
+import { md5 } from "../bytes/digest.ts";
 import { utf8 } from "../bytes/text.ts";
 import { GoError } from "../go/go-error.ts";
 import { toLower, toUpper } from "../go/letter-case.ts";

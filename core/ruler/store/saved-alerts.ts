@@ -6,7 +6,7 @@
  * group without alerts has no record.
  */
 
-import { sha256 } from "../../lib/bytes/sha256.ts";
+import { sha256 } from "../../lib/bytes/digest.ts";
 import { toHex, utf8 } from "../../lib/bytes/text.ts";
 import {
   decodeVersionedJson,

@@ -52,7 +52,7 @@ async function setup(overrides: Partial<AuthenticatorSettings> = {}) {
     {
       realm: "lokits",
       users: [{ name: "anna", passwordHash: "hash of open sesame", grants: GRANTS }],
-      tokens: [{ name: "agent", digest: await sha256("t".repeat(40)), grants: GRANTS }],
+      tokens: [{ name: "agent", digest: sha256("t".repeat(40)), grants: GRANTS }],
       certificates: [],
       throttle: { maxFailures: 3, windowMs: 60_000 },
       ...overrides,

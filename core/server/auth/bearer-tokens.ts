@@ -17,7 +17,7 @@ export async function findToken(
   stored: readonly StoredToken[],
   token: string,
 ): Promise<StoredToken | undefined> {
-  const digest = await sha256(token);
+  const digest = sha256(token);
   let found: StoredToken | undefined;
   for (const candidate of stored) if (equalDigests(candidate.digest, digest)) found = candidate;
   return found;

@@ -106,6 +106,6 @@ export class EncryptedCookies {
 }
 
 async function deriveKey(secret: string) {
-  const bytes = new Uint8Array(await sha256(`lokits cookie key ${secret}`));
+  const bytes = sha256(`lokits cookie key ${secret}`);
   return await crypto.subtle.importKey("raw", bytes, ALGORITHM, false, ["encrypt", "decrypt"]);
 }

@@ -83,7 +83,7 @@ export class PasswordVerifier {
    */
   async #pickDecoyUser(name: string): Promise<User | undefined> {
     const users = [...this.#users.values()];
-    const [first = 0, second = 0] = await sha256(`${this.#salt}:${name}`);
+    const [first = 0, second = 0] = sha256(`${this.#salt}:${name}`);
     return users[(first * 256 + second) % users.length];
   }
 
@@ -92,7 +92,7 @@ export class PasswordVerifier {
    * `a:b` with password `c`.
    */
   async #cacheKey(name: string, password: string): Promise<string> {
-    return toHex(await sha256(`${this.#salt}:${name.length}:${name}:${password}`));
+    return toHex(sha256(`${this.#salt}:${name.length}:${name}:${password}`));
   }
 
   #addToCache(key: string): void {

@@ -30,7 +30,7 @@ type Digests = Map<string, string | undefined>;
 async function hashContents(texts: FileContents): Promise<Digests> {
   const digests: Digests = new Map();
   for (const [path, text] of texts) {
-    digests.set(path, text === undefined ? undefined : toHex(await sha256(text)));
+    digests.set(path, text === undefined ? undefined : toHex(sha256(text)));
   }
   return digests;
 }

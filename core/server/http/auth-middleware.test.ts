@@ -20,7 +20,7 @@ async function createAuthenticator(): Promise<Authenticator> {
   // Each token's secret is the same as its name.
   const token = async (name: string, lists: Partial<Permission>) => ({
     name,
-    digest: await sha256(name),
+    digest: sha256(name),
     grants: createGrants({ read: [], write: [], admin: [], ...lists }),
   });
   return new Authenticator(

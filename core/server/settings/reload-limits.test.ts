@@ -99,9 +99,7 @@ test("a reloaded limit applies to the next push of that tenant only", async () =
   assert.deepEqual([await status("a"), await status("b")], [400, 204]);
   assert.deepEqual(logged, []);
   const texts = ["overrides: {a: {max_line_size: 9}}", file.text];
-  const [oldHash, newHash] = await Promise.all(
-    texts.map(async (text) => toHex(await sha256(text))),
-  );
+  const [oldHash, newHash] = await Promise.all(texts.map(async (text) => toHex(sha256(text))));
   assert.deepEqual(metrics().toSorted(), [
     ...[
       `loki_runtime_config_hash{sha256="${oldHash}"} 0`,

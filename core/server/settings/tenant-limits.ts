@@ -87,7 +87,7 @@ export class TenantLimits implements LimitsProvider {
       files.push({ name, text: await this.#readFile(name) });
     }
     if (files.length === 0) return;
-    const digest = toHex(await sha256(files.map(({ text }) => text).join("\n")));
+    const digest = toHex(sha256(files.map(({ text }) => text).join("\n")));
     // Skip unchanged files, since parsing YAML for thousands of tenants is slow.
     if (digest === this.#sha256) return;
     const { readOverrides } = await import("../../config/overrides.ts");

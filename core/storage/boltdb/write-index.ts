@@ -6,7 +6,7 @@
  * chunk. From schema v11 on, a further entry lists its label names.
  */
 
-import { sha256 } from "../../lib/bytes/sha256.ts";
+import { sha256 } from "../../lib/bytes/digest.ts";
 import { toBase64, utf8 } from "../../lib/bytes/text.ts";
 import type { ByteWriter } from "../../lib/bytes/writer.ts";
 import { quote } from "../../lib/go/quote.ts";

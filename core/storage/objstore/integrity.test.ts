@@ -3,7 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { md5 } from "../../lib/bytes/md5.ts";
+import { md5 } from "../../lib/bytes/digest.ts";
 import { toHex } from "../../lib/bytes/text.ts";
 import { Random } from "../../sim/random.ts";
 import type { ReadObject } from "./driver.ts";

@@ -4,9 +4,8 @@
  */
 
 import { crc32c } from "../../lib/bytes/crc32c.ts";
-import { md5 as portableMd5 } from "../../lib/bytes/md5.ts";
+import { md5 } from "../../lib/bytes/digest.ts";
 import { toBase64, toHex } from "../../lib/bytes/text.ts";
-import type { Digests } from "../../ports/digests.ts";
 import type { Payload, ReadObject, WriteResult } from "./driver.ts";
 import { CHECKSUM_MISMATCH, NO_RESPONSE, RemoteFailure } from "./failure.ts";
 
@@ -21,7 +20,7 @@ export function crcBase64(bytes: Uint8Array): string {
   return toBase64(out);
 }
 
-export function createPayload(bytes: Uint8Array, md5: Digests["md5"] = portableMd5): Payload {
+export function createPayload(bytes: Uint8Array): Payload {
   return { bytes, md5: toBase64(md5(bytes)), crc32c: crcBase64(bytes) };
 }
 
@@ -42,15 +41,6 @@ const MAX_MISMATCHES = 100;
 export class IntegrityChecker {
   #etagsAreMd5 = false;
   readonly #mismatches = new Set<string>();
-  readonly #md5: Digests["md5"];
-
-  constructor(md5: Digests["md5"] = portableMd5) {
-    this.#md5 = md5;
-  }
-
-  payload(bytes: Uint8Array): Payload {
-    return createPayload(bytes, this.#md5);
-  }
 
   /** Returns the requested bytes, or throws RemoteFailure. */
   verifyRead(response: ReadObject, range?: RequestedRange): Uint8Array {
@@ -90,7 +80,7 @@ export class IntegrityChecker {
       return;
     }
     if (!mayBeMd5(response)) return;
-    const md5Hex = toHex(this.#md5(bytes));
+    const md5Hex = toHex(md5(bytes));
     if (!this.#acceptEtag(response, md5Hex)) {
       throw checksumError(`${bytes.length} bytes have MD5 ${md5Hex}, want ${response.etag}`);
     }

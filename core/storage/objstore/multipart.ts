@@ -12,7 +12,7 @@ import type {
   UploadLocation,
 } from "./driver.ts";
 import { isConflict, isPreconditionFailed, RemoteFailure } from "./failure.ts";
-import { CRC_METADATA_KEY, crcBase64, type IntegrityChecker } from "./integrity.ts";
+import { CRC_METADATA_KEY, crcBase64, createPayload, type IntegrityChecker } from "./integrity.ts";
 import type { Retrier } from "./retry.ts";
 
 /**
@@ -101,7 +101,7 @@ async function sendParts(
   const numbers = Array.from({ length: count }, (_, index) => index + 1);
   // Wait for all parts, so that none arrives after the upload is aborted.
   return await mapConcurrent(numbers, PART_CONCURRENCY, async (number) => {
-    const part = integrity.payload(bytes.subarray((number - 1) * partSize, number * partSize));
+    const part = createPayload(bytes.subarray((number - 1) * partSize, number * partSize));
     const location = { ...upload, number };
     const send = async (attempt: Attempt) => {
       const written = await driver.putPart(location, part, attempt);

@@ -5,7 +5,6 @@
 
 import type { Fetch } from "../../lib/net/transport.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
-import type { Digests } from "../../ports/digests.ts";
 import { type Logger, NOOP_LOGGER } from "../../ports/logger.ts";
 import type { StoreDriver } from "./driver.ts";
 import { RemoteStore } from "./remote-store.ts";
@@ -42,8 +41,6 @@ export interface RemoteStoreDeps {
   readonly maxAttempts?: number;
   /** Defaults to the global `fetch`. */
   readonly fetch?: Fetch;
-  /** Native hash functions, if the runtime has them. */
-  readonly digests?: Digests;
   /** Logs features that the service turns out not to support. */
   readonly logger?: Logger;
 }
@@ -65,7 +62,6 @@ export function openRemote(
     driver,
     retrier: new Retrier({ ...deps, policy }),
     buckets,
-    digests: deps.digests,
     chunkDelimiter: settings.chunkDelimiter,
     clock: deps.clock,
     random: deps.random,

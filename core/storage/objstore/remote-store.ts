@@ -9,7 +9,6 @@
 import { compareText } from "../../lib/bytes/text.ts";
 import { assert } from "../../model/errors.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
-import type { Digests } from "../../ports/digests.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type {
   CallOptions,
@@ -42,7 +41,6 @@ export interface RemoteStoreOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  readonly digests?: Digests | undefined;
   readonly chunkDelimiter?: string | undefined;
 }
 
@@ -56,12 +54,12 @@ export class RemoteStore implements ObjectStore {
   readonly #writer: ObjectWriter;
 
   constructor(options: RemoteStoreOptions) {
-    const { driver, retrier, buckets, clock, random, logger, digests, chunkDelimiter } = options;
+    const { driver, retrier, buckets, clock, random, logger, chunkDelimiter } = options;
     assert(buckets.length > 0, "a store needs at least one bucket");
     this.#driver = driver;
     this.#retrier = retrier;
     this.#buckets = buckets;
-    this.#integrity = new IntegrityChecker(digests?.md5);
+    this.#integrity = new IntegrityChecker();
     this.#names = chunkDelimiter ? new ChunkNames(chunkDelimiter) : undefined;
     this.#capabilities = new ProviderCapabilities(logger);
     const deps = { integrity: this.#integrity, capabilities: this.#capabilities, clock, random };

@@ -15,7 +15,7 @@ import type { PutOptions } from "../../ports/object-store.ts";
 import { isUnsupportedHeader, type ProviderCapabilities } from "./capabilities.ts";
 import type { Attempt, ObjectLocation, StoreDriver } from "./driver.ts";
 import { isAbsent, isPreconditionFailed, NO_RESPONSE, RemoteFailure } from "./failure.ts";
-import { CRC_METADATA_KEY, type IntegrityChecker } from "./integrity.ts";
+import { CRC_METADATA_KEY, createPayload, type IntegrityChecker } from "./integrity.ts";
 import { PART_SIZE, uploadMultipart } from "./multipart.ts";
 import type { Retrier } from "./retry.ts";
 
@@ -100,7 +100,7 @@ export class ObjectWriter {
     if (capabilities.conditionalWrites !== undefined) return capabilities.conditionalWrites;
     // Do not repeat a multipart upload for this; the next small object runs the test.
     if (write.bytes.length > PART_SIZE) return true;
-    const payload = this.#deps.integrity.payload(write.bytes);
+    const payload = createPayload(write.bytes);
     const metadata = { [CRC_METADATA_KEY]: payload.crc32c, [WRITE_ID]: write.id };
     const repeatPut = (attempt: Attempt) =>
       capabilities.withChecksum((checksum) =>
@@ -186,7 +186,7 @@ export class ObjectWriter {
     isOwnWrite: (attempt: Attempt) => Promise<boolean>,
   ): Promise<boolean> {
     const { driver, retrier, integrity, capabilities } = this.#deps;
-    const payload = integrity.payload(bytes);
+    const payload = createPayload(bytes);
     // Store a CRC, so that readers can verify the object without an MD5 ETag or a service checksum.
     const metadata = {
       [CRC_METADATA_KEY]: payload.crc32c,

@@ -2,13 +2,10 @@
  * The hash and encoding functions of Sprig (Go's template function library), and Promtail's salted
  * hashes, `Hash` and `Sha2Hash`.
  */
-// Web Crypto lacks some of these hashes and offers the others only asynchronously:
-// https://github.com/paulmillr/noble-hashes.
-import { sha1 } from "@noble/hashes/legacy.js";
-import { sha512 } from "@noble/hashes/sha2.js";
+import { createHash } from "node:crypto";
+// The edge worker's node:crypto has no SHA-3.
 import { sha3_256 } from "@noble/hashes/sha3.js";
 import { rawBytes, rawText } from "../../bytes/raw-text.ts";
-import { sha256 } from "../../bytes/sha256.ts";
 import { toHex } from "../../bytes/text.ts";
 import { decodeBase64 } from "../base64.ts";
 import { byteSize } from "../byte-text.ts";
@@ -18,14 +15,18 @@ export const SPRIG_ENCODING: FunctionTable = {
   // Unlike that of LogQL, it requires the padding.
   b64dec: define(["string"], ([text]) => decodeBase64(text)),
   Hash: define(["string", "string"], ([salt, text]) => toHex(sha3_256(rawBytes(salt + text)))),
-  Sha2Hash: define(["string", "string"], ([salt, text]) => toHex(sha256(rawBytes(salt + text)))),
-  sha1sum: define(["string"], ([text]) => toHex(sha1(rawBytes(text)))),
-  sha256sum: define(["string"], ([text]) => toHex(sha256(rawBytes(text)))),
-  sha512sum: define(["string"], ([text]) => toHex(sha512(rawBytes(text)))),
+  Sha2Hash: define(["string", "string"], ([salt, text]) => hash("sha256", salt + text)),
+  sha1sum: define(["string"], ([text]) => hash("sha1", text)),
+  sha256sum: define(["string"], ([text]) => hash("sha256", text)),
+  sha512sum: define(["string"], ([text]) => hash("sha512", text)),
   adler32sum: define(["string"], ([text]) => `${adler32(rawBytes(text))}`),
   b32enc: define(["string"], ([text]) => encodeBase32(rawBytes(text))),
   b32dec: define(["string"], ([text]) => decodeBase32(text)),
 };
+
+function hash(algorithm: string, text: string): string {
+  return createHash(algorithm).update(rawBytes(text)).digest("hex");
+}
 
 /** Computes the Adler-32 checksum, whose modulus is the largest prime below 2^16. */
 function adler32(bytes: Uint8Array): number {
