@@ -308,7 +308,7 @@ function readUrlCredentials(addr: string | undefined): string | undefined {
 
 /** Encodes as UTF-8, because credentials may contain any character. */
 function encodeBasicAuth(user: string, password: string): string {
-  return `Basic ${btoa(String.fromCharCode(...new TextEncoder().encode(`${user}:${password}`)))}`;
+  return `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}`;
 }
 
 // TLS certificates and the proxy of the client's connections.

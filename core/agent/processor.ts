@@ -7,8 +7,8 @@
  * before it. Only a few puts may be in flight, so a slow sink blocks the sources.
  */
 
+import { toHex } from "../lib/bytes/binary-text.ts";
 import { rawText } from "../lib/bytes/raw-text.ts";
-import { toHex } from "../lib/bytes/text.ts";
 import { ChangeNotifier } from "../lib/concurrency/change-notifier.ts";
 import type { Clock, Random } from "../ports/clock.ts";
 import type { Meter } from "../ports/meter.ts";

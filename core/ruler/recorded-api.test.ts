@@ -11,7 +11,7 @@ import {
   type RecordedResponse,
   withPlaceholders,
 } from "../../fixtures/ruler/recorded.ts";
-import { toHex } from "../lib/bytes/text.ts";
+import { toHex } from "../lib/bytes/binary-text.ts";
 
 interface Session {
   readonly name: string;

@@ -10,7 +10,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { nextSeed } from "../../core/cluster/ring/go-random.ts";
-import { toBase64 } from "../../core/lib/bytes/text.ts";
+import { toBase64 } from "../../core/lib/bytes/binary-text.ts";
 
 const LONG_LAG = 607;
 const SHORT_LAG = 273;

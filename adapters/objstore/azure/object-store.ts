@@ -3,7 +3,8 @@
  * list; uncommitted blocks expire by themselves.
  */
 
-import { fromUtf8, toBase64, toHex, utf8 } from "../../../core/lib/bytes/text.ts";
+import { toBase64 } from "../../../core/lib/bytes/binary-text.ts";
+import { fromUtf8, utf8 } from "../../../core/lib/bytes/text.ts";
 import type { Fetch } from "../../../core/lib/net/transport.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
@@ -259,7 +260,7 @@ function toReadObject({ headers, bytes }: BufferedResponse): ReadObject {
     size: length === null ? undefined : Number(length),
     range: headers.get("content-range") ?? undefined,
     // Azure's own ETag is not a checksum, so the MD5 is reported in its place, in hex as on S3.
-    ...(md5 !== null && { etag: toHex(Uint8Array.from(atob(md5), (char) => char.charCodeAt(0))) }),
+    ...(md5 !== null && { etag: Buffer.from(md5, "base64").toString("hex") }),
     opaqueEtag: md5 === null,
     metadata,
   };

@@ -2,7 +2,9 @@
  * Signs Azure Storage requests with an account key, following Azure's "Authorize with Shared Key"
  * specification.
  */
-import { toBase64, utf8 } from "../../../core/lib/bytes/text.ts";
+
+import { toBase64 } from "../../../core/lib/bytes/binary-text.ts";
+import { hmacSha256 } from "../../../core/lib/bytes/digest.ts";
 
 export interface RequestToSign {
   readonly method: string;
@@ -25,7 +27,6 @@ const POSITIONAL_HEADERS = [
 export class AccountKey {
   readonly #account: string;
   readonly #key: string;
-  #imported: Promise<CryptoKey> | undefined;
 
   constructor(account: string, key: string) {
     this.#account = account;
@@ -34,18 +35,12 @@ export class AccountKey {
 
   /** Returns the value of the Authorization header for a request. */
   async authorization(call: RequestToSign): Promise<string> {
-    this.#imported ??= importKey(this.#key);
-    const text = utf8(textToSign(this.#account, call));
-    const signature = await crypto.subtle.sign("HMAC", await this.#imported, text);
-    return `SharedKey ${this.#account}:${toBase64(new Uint8Array(signature))}`;
+    const signature = hmacSha256(
+      Buffer.from(atob(this.#key), "latin1"),
+      textToSign(this.#account, call),
+    );
+    return `SharedKey ${this.#account}:${toBase64(signature)}`;
   }
-}
-
-async function importKey(base64: string): Promise<CryptoKey> {
-  const bytes = Uint8Array.from(atob(base64), (char) => char.charCodeAt(0));
-  return await crypto.subtle.importKey("raw", bytes, { name: "HMAC", hash: "SHA-256" }, false, [
-    "sign",
-  ]);
 }
 
 function textToSign(account: string, { method, url, headers, size }: RequestToSign): string {

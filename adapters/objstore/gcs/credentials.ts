@@ -3,7 +3,8 @@
  * federation or the metadata server.
  */
 
-import { toBase64, utf8 } from "../../../core/lib/bytes/text.ts";
+import { toBase64 } from "../../../core/lib/bytes/binary-text.ts";
+import { utf8 } from "../../../core/lib/bytes/text.ts";
 import type { Fetch } from "../../../core/lib/net/transport.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
 import { credentialFailure } from "../../../core/storage/objstore/failure.ts";

@@ -7,8 +7,9 @@
  *     key                HMAC of day, region, service and "aws4_request", each keyed by the one before
  */
 
+import { toHex } from "../../../core/lib/bytes/binary-text.ts";
 import { hmacSha256, sha256Hex } from "../../../core/lib/bytes/digest.ts";
-import { toHex, utf8 } from "../../../core/lib/bytes/text.ts";
+import { utf8 } from "../../../core/lib/bytes/text.ts";
 import type { StaticKeys } from "../../../core/storage/objstore/s3-url.ts";
 
 export interface UnsignedRequest {

@@ -4,7 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fromHex, utf8 } from "../../../core/lib/bytes/text.ts";
+import { fromHex } from "../../../core/lib/bytes/binary-text.ts";
+import { utf8 } from "../../../core/lib/bytes/text.ts";
 import { portableCodecs } from "../../../core/lib/compress/codecs.ts";
 import { concatBytes } from "../../../core/lib/compress/concat.ts";
 import { TooLarge } from "../../../core/model/errors.ts";

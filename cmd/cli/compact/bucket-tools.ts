@@ -4,7 +4,7 @@
  * text or JSON, and stopping cleanly on Ctrl-C.
  */
 import type { ArgsDef } from "citty";
-import { toHex } from "../../../core/lib/bytes/text.ts";
+import { toHex } from "../../../core/lib/bytes/binary-text.ts";
 import { type Logger, NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { Buckets } from "../../../core/storage/store/objects/buckets.ts";

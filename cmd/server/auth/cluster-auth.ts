@@ -17,7 +17,7 @@ import { ClusterSecret, MEMBER_HEADER } from "../../../core/cluster/rpc/cluster-
 import type { Config } from "../../../core/config/config.ts";
 import { splitTargets } from "../../../core/config/targets.ts";
 import { hasAuthentication, hasClusterSecret } from "../../../core/config/validate-auth.ts";
-import { toHex } from "../../../core/lib/bytes/text.ts";
+import { toHex } from "../../../core/lib/bytes/binary-text.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { isOwnerOnly } from "./owner-only.ts";

@@ -11,8 +11,8 @@ import {
   isPasswordHash,
 } from "../../../core/config/validate-auth.ts";
 import type { Item } from "../../../core/config/value.ts";
+import { fromHex } from "../../../core/lib/bytes/binary-text.ts";
 import { sha256 } from "../../../core/lib/bytes/digest.ts";
-import { fromHex } from "../../../core/lib/bytes/text.ts";
 import { createExpiryClock } from "../../../core/lib/concurrency/expiry-clock.ts";
 import type { Fetch } from "../../../core/lib/net/transport.ts";
 import type { TokenVerifier } from "../../../core/ports/authentication.ts";

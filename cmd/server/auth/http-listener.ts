@@ -14,7 +14,7 @@ import { MEMBER_HEADER } from "../../../core/cluster/rpc/cluster-secret.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { ListenerBlock } from "../../../core/config/tls.ts";
 import { hasAuthentication } from "../../../core/config/validate-auth.ts";
-import { toHex } from "../../../core/lib/bytes/text.ts";
+import { toHex } from "../../../core/lib/bytes/binary-text.ts";
 import { isLoopback, parseNetwork } from "../../../core/lib/net/addresses.ts";
 import type { HttpListener, ListenOptions } from "../../../core/ports/http-server.ts";
 import type { Logger } from "../../../core/ports/logger.ts";

@@ -1,7 +1,8 @@
 /** Compares the encoding of messages byte for byte with Go's memberlist. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fromHex, toHex, utf8 } from "../../lib/bytes/text.ts";
+import { fromHex, toHex } from "../../lib/bytes/binary-text.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
 import { Envelope } from "./envelope.ts";
 import { Keyring } from "./keyring.ts";
 import { decodeMessage, encodeMessage, type GossipMessage } from "./messages.ts";

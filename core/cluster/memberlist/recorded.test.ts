@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { extractPacket, recordedConnections } from "../../../fixtures/gossip/capture.ts";
-import { toHex } from "../../lib/bytes/text.ts";
+import { toHex } from "../../lib/bytes/binary-text.ts";
 import { encodeMessage, type GossipMessage, MESSAGE_TYPE } from "./messages.ts";
 import {
   compressMessage,

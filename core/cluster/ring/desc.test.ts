@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { extractPacket, recordedConnections } from "../../../fixtures/gossip/capture.ts";
-import { fromHex, toHex } from "../../lib/bytes/text.ts";
+import { fromHex, toHex } from "../../lib/bytes/binary-text.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";

@@ -2,7 +2,7 @@
  * Reproduces Go's seeded `math/rand`, so that shuffle sharding assigns each tenant to the same ring
  * instances as in Loki.
  */
-import { fromBase64 } from "../../lib/bytes/text.ts";
+import { fromBase64 } from "../../lib/bytes/binary-text.ts";
 import { RANDOM_STATE } from "./random-state.gen.ts";
 
 const STATE_LENGTH = 607;

@@ -2,8 +2,10 @@
  * Lets cluster members authenticate each other. From their shared secret it derives short-lived
  * tokens for calls, and keys for encrypting gossip. The secret itself is never sent.
  */
+
+import { toHex } from "../../lib/bytes/binary-text.ts";
 import { equalDigests, hmacSha256 } from "../../lib/bytes/digest.ts";
-import { toHex, utf8 } from "../../lib/bytes/text.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
 import type { Clock } from "../../ports/clock.ts";
 
 /** The HTTP header and gRPC metadata key that carries a member's token. */

@@ -5,7 +5,7 @@
  * decode.
  */
 
-import { fromBase64 } from "../../lib/bytes/text.ts";
+import { fromBase64 } from "../../lib/bytes/binary-text.ts";
 import type { Steps } from "../../lib/concurrency/steps.ts";
 import type { JsonScanner } from "./json-scanner.ts";
 import type { TimestampHalves } from "./otlp-record.ts";

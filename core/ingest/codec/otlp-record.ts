@@ -2,7 +2,7 @@
  * The OpenTelemetry log record that the JSON and protobuf decoders produce, and the mapping of its
  * fields to structured metadata.
  */
-import { toHex } from "../../lib/bytes/text.ts";
+import { toHex } from "../../lib/bytes/binary-text.ts";
 import type { OtlpMap, OtlpValue } from "./otlp-value.ts";
 
 /** A nanosecond timestamp as two 32-bit halves. Zero means that it is not set. */

@@ -4,7 +4,8 @@
  * are written as Go's encoding/json writes them.
  */
 
-import { compareText, toBase64 } from "../../lib/bytes/text.ts";
+import { toBase64 } from "../../lib/bytes/binary-text.ts";
+import { compareText } from "../../lib/bytes/text.ts";
 import { formatFloat } from "../../lib/go/float.ts";
 import { quoteJsonWithoutHtmlEscapes } from "../../lib/go/json-text.ts";
 import { tooMany } from "./rows-builder.ts";

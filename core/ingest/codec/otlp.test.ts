@@ -6,8 +6,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { toRowTuples } from "../../../fixtures/push/rows.ts";
+import { fromHex } from "../../lib/bytes/binary-text.ts";
 import { ProtoWriter } from "../../lib/bytes/proto.ts";
-import { fromHex, utf8 } from "../../lib/bytes/text.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
 import { runStepsSync, type Steps } from "../../lib/concurrency/steps.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { BadRequest } from "../../model/errors.ts";

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { RECORDED_VERSIONS, recordedCalls } from "../../../fixtures/grpc/calls.ts";
 import { pushStream, toRowTuples } from "../../../fixtures/push/rows.ts";
 import { PUSHER } from "../../cluster/rpc/methods.ts";
-import { toHex } from "../../lib/bytes/text.ts";
+import { toHex } from "../../lib/bytes/binary-text.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { servePusher } from "../../server/grpc/ingester-server/pusher.ts";

@@ -5,10 +5,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Corrupt } from "../../model/errors.ts";
+import { fromBase64, fromHex, toBase64, toHex } from "./binary-text.ts";
 import { crc32c } from "./crc32c.ts";
 import { ByteCursor } from "./cursor.ts";
 import { portableSearch } from "./search.ts";
-import { compareText, fromBase64, fromHex, toBase64, toHex, utf8 } from "./text.ts";
+import { compareText, utf8 } from "./text.ts";
 import { ByteWriter } from "./writer.ts";
 import { xxhash64 } from "./xxhash64.ts";
 

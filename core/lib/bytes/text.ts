@@ -1,4 +1,4 @@
-/** Small conversions between bytes and text: UTF-8, hex, base64. */
+/** Conversions between UTF-8 and text. */
 
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -32,51 +32,6 @@ export function utf8Size(text: string): number {
 function isSurrogatePair(text: string, index: number): boolean {
   if ((text.charCodeAt(index) & 0xfc00) !== 0xd800) return false;
   return (text.charCodeAt(index + 1) & 0xfc00) === 0xdc00;
-}
-
-const HEX_DIGITS = utf8("0123456789abcdef");
-/** The number of bytes converted per call of String.fromCharCode. */
-const HEX_BATCH = 64;
-
-export function toHex(bytes: Uint8Array, start = 0, end = bytes.length): string {
-  let text = "";
-  for (let from = start; from < end; from += HEX_BATCH) {
-    const digits = new Array<number>(2 * Math.min(HEX_BATCH, end - from));
-    for (let offset = 0; offset < digits.length; offset += 2) {
-      const byte = bytes[from + (offset >> 1)]!;
-      digits[offset] = HEX_DIGITS[byte >> 4]!;
-      digits[offset + 1] = HEX_DIGITS[byte & 15]!;
-    }
-    text += String.fromCharCode(...digits);
-  }
-  return text;
-}
-
-export function fromHex(text: string): Uint8Array<ArrayBuffer> {
-  const bytes = new Uint8Array(text.length >> 1);
-  for (let index = 0; index < bytes.length; index++) {
-    bytes[index] = Number.parseInt(text.slice(2 * index, 2 * index + 2), 16);
-  }
-  return bytes;
-}
-
-/** Encodes bytes as standard, padded base64. */
-export function toBase64(bytes: Uint8Array): string {
-  let binary = "";
-  for (const byte of bytes) binary += String.fromCharCode(byte);
-  return btoa(binary);
-}
-
-/** Returns undefined for invalid base64. */
-export function fromBase64(text: string): Uint8Array<ArrayBuffer> | undefined {
-  try {
-    const binary = atob(text);
-    const bytes = new Uint8Array(binary.length);
-    for (let index = 0; index < bytes.length; index++) bytes[index] = binary.charCodeAt(index);
-    return bytes;
-  } catch {
-    return undefined;
-  }
 }
 
 /**

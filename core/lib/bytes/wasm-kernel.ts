@@ -2,7 +2,7 @@
  * Instantiates the small WebAssembly modules (kernels) that speed up checksums, compression and
  * line scanning. `npm run wasm` compiles them from kernels/ into kernels.gen.ts.
  */
-import { fromBase64 } from "./text.ts";
+import { fromBase64 } from "./binary-text.ts";
 
 /**
  * Returns the module's exports, or undefined if the runtime cannot compile it, as on edge workers.

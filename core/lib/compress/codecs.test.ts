@@ -7,7 +7,8 @@ import { test } from "node:test";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
 import { codecsContract } from "../../ports/codecs.contract.ts";
 import { ENCODINGS, type EncodingName } from "../../ports/codecs.ts";
-import { fromHex, fromUtf8 } from "../bytes/text.ts";
+import { fromHex } from "../bytes/binary-text.ts";
+import { fromUtf8 } from "../bytes/text.ts";
 import { portableCodecs } from "./codecs.ts";
 
 const NAMES = Object.keys(ENCODINGS) as EncodingName[];

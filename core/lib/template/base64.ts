@@ -2,6 +2,7 @@
  * The template functions `b64enc` and `b64dec`: standard padded base64. Invalid input is reported
  * at the same byte offset as in Go, because the message appears in query results.
  */
+import { Buffer } from "node:buffer";
 import { rawBytes, rawText } from "../bytes/raw-text.ts";
 
 const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
@@ -10,7 +11,7 @@ const NEWLINE = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 
 export function encodeBase64(text: string): string {
-  return btoa(latin1(rawBytes(text)));
+  return Buffer.from(rawBytes(text)).toString("base64");
 }
 
 /** For invalid input, returns the error message as the value, as Loki does. */
@@ -18,20 +19,13 @@ export function decodeBase64(text: string): string {
   const bytes = rawBytes(text);
   const invalidOffset = findInvalidByte(bytes);
   if (invalidOffset >= 0) return `illegal base64 data at input byte ${invalidOffset}`;
-  const binary = atob(latin1(bytes).replace(/[\r\n]/g, ""));
-  return rawText(Uint8Array.from(binary, (char) => char.charCodeAt(0)));
+  return rawText(new Uint8Array(Buffer.from(text, "base64")));
 }
 
 /** Like `decodeBase64`, but the padding may be missing, as it is in a JWT. */
 export function decodeUnpaddedBase64(text: string): string {
   const padded = text + "=".repeat(-text.replace(/[\r\n]/g, "").length & 3);
   return decodeBase64(!text.includes("=") && findInvalidByte(rawBytes(padded)) < 0 ? padded : text);
-}
-
-function latin1(bytes: Uint8Array): string {
-  let text = "";
-  for (const byte of bytes) text += String.fromCharCode(byte);
-  return text;
 }
 
 /** Returns the offset that Go reports as invalid, or -1. Line breaks are ignored. */

@@ -2,6 +2,7 @@
  * Encodes pagination cursors. Lines have a total order, so the last returned timestamp and the
  * number of lines returned at it identify a position.
  */
+import { Buffer } from "node:buffer";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { xxhash64 } from "../../lib/bytes/xxhash64.ts";
 import { BadRequest } from "../../model/errors.ts";
@@ -29,7 +30,7 @@ const CURSOR_PATTERN = /^1 ([fb]) (-?\d{1,19}) (\d{1,15}) ([0-9a-f]{16})$/;
 /** Encodes a position as an opaque base64url token. */
 export function printCursor({ time, count }: Position, { query, direction }: CursorScope): string {
   const text = `1 ${direction[0]} ${time} ${count} ${hashQuery(query)}`;
-  return btoa(text).replaceAll("+", "-").replaceAll("/", "_").replace(/=+$/, "");
+  return Buffer.from(text).toString("base64url");
 }
 
 /** Throws BadRequest if the token is malformed or belongs to another query. */
@@ -37,21 +38,14 @@ export function parseCursor(token: string, { query, direction }: CursorScope): P
   if (token.length > MAX_TOKEN_LENGTH) {
     throw new BadRequest(`cursor has ${token.length} characters, want at most ${MAX_TOKEN_LENGTH}`);
   }
-  const [, directionCode, time, count, hash] = CURSOR_PATTERN.exec(decodeBase64Url(token)) ?? [];
+  const [, directionCode, time, count, hash] =
+    CURSOR_PATTERN.exec(Buffer.from(token, "base64url").toString()) ?? [];
   if (directionCode === undefined)
     throw new BadRequest(`cursor ${JSON.stringify(token)} is not valid`);
   if (directionCode !== direction[0])
     throw new BadRequest(`cursor does not belong to a ${direction} query`);
   if (hash !== hashQuery(query)) throw new BadRequest("cursor belongs to another query");
   return { time: BigInt(time!), count: Number(count) };
-}
-
-function decodeBase64Url(token: string): string {
-  try {
-    return atob(token.replaceAll("-", "+").replaceAll("_", "/"));
-  } catch {
-    return "";
-  }
 }
 
 function hashQuery(query: string): string {

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { toBase64 } from "../../lib/bytes/text.ts";
+import { toBase64 } from "../../lib/bytes/binary-text.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import {
   createCloningWorkers,

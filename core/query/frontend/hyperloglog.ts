@@ -6,7 +6,9 @@
  * The layout is four bytes (version 2, precision 14, 0, and 1 for sparse), a 32-bit entry count,
  * the 32-bit entries, and 12 zero bytes for an empty compressed list.
  */
-import { toBase64, utf8 } from "../../lib/bytes/text.ts";
+
+import { toBase64 } from "../../lib/bytes/binary-text.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
 
 const VERSION = 2;
 const PRECISION = 14;

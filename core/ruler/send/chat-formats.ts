@@ -4,7 +4,8 @@
  * into code spans and blocks, which it cannot close.
  */
 
-import { toBase64, utf8 } from "../../lib/bytes/text.ts";
+import { toBase64 } from "../../lib/bytes/binary-text.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
 import { truncate } from "../evaluation/sample-lines.ts";
 import {
   type AlertMessage,

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { RulerHarness } from "../../../fixtures/ruler/harness.ts";
-import { fromHex } from "../../lib/bytes/text.ts";
+import { fromHex } from "../../lib/bytes/binary-text.ts";
 import { Unavailable } from "../../model/errors.ts";
 
 const RECORDING_RULE = { record: "r", expr: "vector(1)" };

@@ -6,8 +6,10 @@
  * A file is written atomically and deleted once its receiver has responded. After a crash in
  * between it is resent, and Prometheus accepts duplicate samples.
  */
+
+import { toHex } from "../../lib/bytes/binary-text.ts";
 import { crc32c } from "../../lib/bytes/crc32c.ts";
-import { toHex, utf8 } from "../../lib/bytes/text.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 

@@ -4,7 +4,8 @@
  */
 
 import { RULE_GROUP } from "../../cluster/rpc/ruler.ts";
-import { fromBase64, fromUtf8, toBase64, utf8, utf8Size } from "../../lib/bytes/text.ts";
+import { fromBase64, toBase64 } from "../../lib/bytes/binary-text.ts";
+import { fromUtf8, utf8, utf8Size } from "../../lib/bytes/text.ts";
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { BadRequest, Corrupt } from "../../model/errors.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";

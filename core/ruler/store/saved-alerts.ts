@@ -6,8 +6,9 @@
  * group without alerts has no record.
  */
 
+import { toHex } from "../../lib/bytes/binary-text.ts";
 import { sha256 } from "../../lib/bytes/digest.ts";
-import { toHex, utf8 } from "../../lib/bytes/text.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
 import {
   decodeVersionedJson,
   encodeVersionedJson,

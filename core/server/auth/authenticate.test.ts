@@ -1,8 +1,9 @@
 /** Tests each kind of credential, throttling, and that secrets are never logged. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { toBase64 } from "../../lib/bytes/binary-text.ts";
 import { sha256 } from "../../lib/bytes/digest.ts";
-import { toBase64, utf8 } from "../../lib/bytes/text.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { ClientCertificate, TokenVerification } from "../../ports/authentication.ts";
 import { NOOP_METER } from "../../ports/meter.ts";

@@ -1,5 +1,5 @@
 /** Parses the `Authorization` header into basic or bearer credentials. */
-import { fromBase64 } from "../../lib/bytes/text.ts";
+import { fromBase64 } from "../../lib/bytes/binary-text.ts";
 
 export type ParsedAuthorization =
   | { readonly kind: "basic"; readonly user: string; readonly password: string }

@@ -5,8 +5,10 @@
  * A cookie's value is `<IV>.<ciphertext>` in base64, encrypted with AES-256-GCM. The cookie's name and
  * the site's URL are authenticated too, so that a value is valid only where it was issued.
  */
+
+import { fromBase64, toBase64 } from "../../lib/bytes/binary-text.ts";
 import { sha256 } from "../../lib/bytes/digest.ts";
-import { fromBase64, fromUtf8, toBase64, utf8 } from "../../lib/bytes/text.ts";
+import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import type { Clock } from "../../ports/clock.ts";
 
 /**

@@ -4,8 +4,8 @@
  * together, so a wrong password can neither be cached nor match another user's entry.
  */
 
+import { toHex } from "../../lib/bytes/binary-text.ts";
 import { sha256 } from "../../lib/bytes/digest.ts";
-import { toHex } from "../../lib/bytes/text.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { PasswordCheck } from "../../ports/authentication.ts";

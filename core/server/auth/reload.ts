@@ -5,8 +5,8 @@
  * a certificate and its key rarely change at once.
  */
 
+import { toHex } from "../../lib/bytes/binary-text.ts";
 import { sha256 } from "../../lib/bytes/digest.ts";
-import { toHex } from "../../lib/bytes/text.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";

@@ -31,9 +31,7 @@ export function applySubprotocolHeaders({ headers }: Request): void {
 /** Decodes base64url. Returns undefined unless the result has only printable ASCII and tabs. */
 function decode(text: string): string | undefined {
   try {
-    const binary = atob(text.replaceAll("-", "+").replaceAll("_", "/"));
-    const bytes = Uint8Array.from(binary, (character) => character.charCodeAt(0));
-    const value = new TextDecoder("utf-8", { fatal: true }).decode(bytes);
+    const value = atob(text.replaceAll("-", "+").replaceAll("_", "/"));
     return /^[\t\x20-\x7e]*$/.test(value) ? value : undefined;
   } catch {
     return undefined;

@@ -8,8 +8,8 @@ import {
   shortRetentionWarnings,
 } from "../../config/retention-warnings.ts";
 import type { Item } from "../../config/value.ts";
+import { toHex } from "../../lib/bytes/binary-text.ts";
 import { sha256 } from "../../lib/bytes/digest.ts";
-import { toHex } from "../../lib/bytes/text.ts";
 import { BadRequest } from "../../model/errors.ts";
 import {
   LIMIT_TABLE,

@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { fromHex, toHex } from "../../lib/bytes/text.ts";
+import { fromHex, toHex } from "../../lib/bytes/binary-text.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { DAY_MS, type SchemaVersion } from "../../model/schema.ts";

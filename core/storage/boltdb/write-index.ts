@@ -6,8 +6,9 @@
  * chunk. From schema v11 on, a further entry lists its label names.
  */
 
+import { toBase64 } from "../../lib/bytes/binary-text.ts";
 import { sha256 } from "../../lib/bytes/digest.ts";
-import { toBase64, utf8 } from "../../lib/bytes/text.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
 import type { ByteWriter } from "../../lib/bytes/writer.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { labelValue } from "../../lib/labels/labels.ts";

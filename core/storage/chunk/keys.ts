@@ -1,5 +1,7 @@
 /** Object keys of chunks, and their encoding as file names by Loki's filesystem client. */
-import { fromBase64, fromUtf8, toBase64, utf8 } from "../../lib/bytes/text.ts";
+
+import { fromBase64, toBase64 } from "../../lib/bytes/binary-text.ts";
+import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { SchemaVersion } from "../../model/schema.ts";

@@ -13,7 +13,7 @@ import {
   type TestRow,
 } from "../../../fixtures/chunk/rows.ts";
 import { BUCKETS, recordedLines } from "../../../fixtures/golden/recordings.ts";
-import { toHex } from "../../lib/bytes/text.ts";
+import { toHex } from "../../lib/bytes/binary-text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";

@@ -10,8 +10,8 @@ import {
   rowsToBlock,
   type TestRow,
 } from "../../../fixtures/chunk/rows.ts";
+import { fromHex, toHex } from "../../lib/bytes/binary-text.ts";
 import { crc32c } from "../../lib/bytes/crc32c.ts";
-import { fromHex, toHex } from "../../lib/bytes/text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { createLabels } from "../../lib/labels/labels.ts";

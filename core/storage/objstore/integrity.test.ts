@@ -3,8 +3,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { toHex } from "../../lib/bytes/binary-text.ts";
 import { md5 } from "../../lib/bytes/digest.ts";
-import { toHex } from "../../lib/bytes/text.ts";
 import { Random } from "../../sim/random.ts";
 import type { ReadObject } from "./driver.ts";
 import { CHECKSUM_MISMATCH, RemoteFailure } from "./failure.ts";

@@ -3,9 +3,10 @@
  * checking their size, CRC-32C and MD5.
  */
 
+import { Buffer } from "node:buffer";
+import { toBase64, toHex } from "../../lib/bytes/binary-text.ts";
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { md5 } from "../../lib/bytes/digest.ts";
-import { toBase64, toHex } from "../../lib/bytes/text.ts";
 import type { Payload, ReadObject, WriteResult } from "./driver.ts";
 import { CHECKSUM_MISMATCH, NO_RESPONSE, RemoteFailure } from "./failure.ts";
 
@@ -64,7 +65,7 @@ export class IntegrityChecker {
         `the service wrote bytes with CRC-32C ${crc32c}, expected ${part.crc32c}`,
       );
     }
-    const sent = hexOfBase64(part.md5);
+    const sent = Buffer.from(part.md5, "base64").toString("hex");
     if (!this.#acceptEtag(written, sent)) {
       throw checksumError(`the service wrote bytes with MD5 ${written.etag}, expected ${sent}`);
     }
@@ -136,10 +137,4 @@ function checkRange(
 
 function checksumError(text: string): RemoteFailure {
   return new RemoteFailure(CHECKSUM_MISMATCH, NO_RESPONSE, text);
-}
-
-function hexOfBase64(text: string): string {
-  let hex = "";
-  for (const char of atob(text)) hex += char.charCodeAt(0).toString(16).padStart(2, "0");
-  return hex;
 }

@@ -2,7 +2,9 @@
  * Turns the configuration block `storage_config.aws` into validated settings for the client of
  * Amazon S3 and compatible stores.
  */
-import { toBase64, utf8 } from "../../lib/bytes/text.ts";
+
+import { toBase64 } from "../../lib/bytes/binary-text.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { S3_STORAGE_CLASSES } from "../../model/object-stores.ts";
 import { readS3Url, type S3Url, type StaticKeys } from "./s3-url.ts";

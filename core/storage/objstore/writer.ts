@@ -9,7 +9,7 @@
  * 3. Wait for the longest time that any writer may take from check to write.
  * 4. Read the ID back. The last writer wins, and all writers see the same winner.
  */
-import { toHex } from "../../lib/bytes/text.ts";
+import { toHex } from "../../lib/bytes/binary-text.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
 import type { PutOptions } from "../../ports/object-store.ts";
 import { isUnsupportedHeader, type ProviderCapabilities } from "./capabilities.ts";

@@ -1,5 +1,5 @@
 /** Checks an index file against its name, its checksums and its table's time range. */
-import { toHex } from "../../lib/bytes/text.ts";
+import { toHex } from "../../lib/bytes/binary-text.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import type { Codecs } from "../../ports/codecs.ts";

@@ -5,9 +5,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";
+import { toHex } from "../../lib/bytes/binary-text.ts";
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { crc32c } from "../../lib/bytes/crc32c.ts";
-import { toHex, utf8 } from "../../lib/bytes/text.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { blockOf, type TestEntry } from "../../logql/stages/testing/blocks.ts";

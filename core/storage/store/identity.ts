@@ -4,7 +4,7 @@
  * no conditional write is needed. A copy of a store has the IDs of its source.
  */
 
-import { toHex } from "../../lib/bytes/text.ts";
+import { toHex } from "../../lib/bytes/binary-text.ts";
 import { encodeVersionedJson } from "../../lib/bytes/versioned-json.ts";
 import type { Random } from "../../ports/clock.ts";
 import type { CallOptions, ObjectStore } from "../../ports/object-store.ts";

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { BUCKETS } from "../../../fixtures/golden/recordings.ts";
-import { fromHex, toHex } from "../../lib/bytes/text.ts";
+import { fromHex, toHex } from "../../lib/bytes/binary-text.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { IndexReader } from "./reader.ts";

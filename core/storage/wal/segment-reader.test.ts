@@ -4,7 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fromHex, fromUtf8, toHex, utf8 } from "../../lib/bytes/text.ts";
+import { fromHex, toHex } from "../../lib/bytes/binary-text.ts";
+import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Random } from "../../sim/random.ts";
 import { frameRecord, maxFramedSize, padPage } from "./frame.ts";

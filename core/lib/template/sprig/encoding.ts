@@ -5,8 +5,8 @@
 import { createHash } from "node:crypto";
 // The edge worker's node:crypto has no SHA-3.
 import { sha3_256 } from "@noble/hashes/sha3.js";
+import { toHex } from "../../bytes/binary-text.ts";
 import { rawBytes, rawText } from "../../bytes/raw-text.ts";
-import { toHex } from "../../bytes/text.ts";
 import { decodeBase64 } from "../base64.ts";
 import { byteSize } from "../byte-text.ts";
 import { define, type FunctionTable } from "../functions.ts";

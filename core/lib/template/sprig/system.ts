@@ -4,7 +4,7 @@
  */
 
 import type { Random } from "../../../ports/clock.ts";
-import { toHex } from "../../bytes/text.ts";
+import { toHex } from "../../bytes/binary-text.ts";
 import { toInt64 } from "../cast.ts";
 import { define, type FunctionTable, type GoFunction } from "../functions.ts";
 import { checkSize } from "../limits.ts";
