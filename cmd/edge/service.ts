@@ -5,7 +5,6 @@
  * Each isolate creates one service on its first request.
  */
 
-import { bunSearch } from "../../adapters/runtime/bun/byte-search.ts";
 import { systemRandom } from "../../adapters/runtime/bun/random.ts";
 import { workerClock as clock } from "../../adapters/runtime/web/clock.ts";
 import type { Config } from "../../core/config/config.ts";
@@ -13,6 +12,7 @@ import type { LoadedConfig } from "../../core/config/load.ts";
 import { Distributor } from "../../core/ingest/distributor/distributor.ts";
 import { Inbox } from "../../core/ingest/inbox/inbox.ts";
 import { createInboxSource } from "../../core/ingest/inbox/inbox-source.ts";
+import { portableSearch } from "../../core/lib/bytes/search.ts";
 import { MemoryCache } from "../../core/lib/cache/cache.ts";
 import { MemoryBudget } from "../../core/lib/concurrency/memory-budget.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
@@ -106,7 +106,7 @@ export async function openEdgeService(
     ...sharedDeps,
     requests: deleteRequests,
     meter: metrics,
-    search: bunSearch,
+    search: portableSearch,
   });
   const querier = createQuerier(bucket, cache, activeDeletes, limits);
   const jobs = new ScheduledJobs({
@@ -210,10 +210,10 @@ function createQuerier(
     sources: [inbox, bucket.source].map((source) => new FilteredSource(source, activeDeletes)),
     limits,
     clock,
-    search: bunSearch,
+    search: portableSearch,
     fetch: PREFETCH_LIMITS,
     taskBytes: PREFETCH_LIMITS.bytes / 2,
-    workers: inlineExchange({ codecs, search: bunSearch, clock }),
+    workers: inlineExchange({ codecs, search: portableSearch, clock }),
   });
 }
 

@@ -2,10 +2,11 @@
  * The production implementations of the platform services that core code depends on: clock,
  * compression, byte search, randomness and worker threads.
  */
-import { bunSearch } from "../../adapters/runtime/bun/byte-search.ts";
+
 import { systemClock } from "../../adapters/runtime/bun/clock.ts";
 import { bunCodecs } from "../../adapters/runtime/bun/codecs.ts";
 import { systemRandom } from "../../adapters/runtime/bun/random.ts";
+import { portableSearch } from "../../core/lib/bytes/search.ts";
 import type { ByteSearch } from "../../core/ports/byte-search.ts";
 import type { Clock, Random } from "../../core/ports/clock.ts";
 import type { Codecs } from "../../core/ports/codecs.ts";
@@ -20,7 +21,7 @@ export interface Runtime {
   readonly workers: TaskWorkers;
 }
 
-const taskDeps = { clock: systemClock, codecs: bunCodecs, search: bunSearch };
+const taskDeps = { clock: systemClock, codecs: bunCodecs, search: portableSearch };
 
 export const runtime: Runtime = {
   ...taskDeps,

@@ -3,23 +3,8 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { test } from "node:test";
-import { portableSearch } from "../../../core/lib/bytes/search.ts";
-import { utf8 } from "../../../core/lib/bytes/text.ts";
-import { bunSearch } from "./byte-search.ts";
 import { systemClock } from "./clock.ts";
 import { systemRandom } from "./random.ts";
-
-test("bunSearch finds what portableSearch finds", () => {
-  const text = utf8("abcabcabdabcabcabe trace_id=00ff trace_id=00fe");
-  for (const needle of ["", "a", "abcabe", "trace_id=00fe", "zzz", "e", "00fe"]) {
-    for (let from = 0; from <= text.length + 1; from++) {
-      const [got, want] = [bunSearch, portableSearch].map((search) =>
-        search.indexOf(text, utf8(needle), from),
-      );
-      assert.equal(got, want, `${needle} from ${from}`);
-    }
-  }
-});
 
 test("systemClock.now() strictly increases and stays close to the wall clock", () => {
   let before = 0n;

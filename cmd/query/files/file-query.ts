@@ -3,8 +3,8 @@
  * same kind of response as a query on a server or bucket, so that all three are printed alike.
  */
 
-import { bunSearch } from "../../../adapters/runtime/bun/byte-search.ts";
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
+import { portableSearch } from "../../../core/lib/bytes/search.ts";
 import { unlimitedMemory } from "../../../core/lib/concurrency/memory-budget.ts";
 import type { LogExpr } from "../../../core/logql/syntax/ast.ts";
 import { parseLogQuery, parseQuery } from "../../../core/logql/syntax/parse.ts";
@@ -90,7 +90,7 @@ export function queryFileLines(
     interval,
     around,
   } = userQuery;
-  const search = bunSearch;
+  const search = portableSearch;
   const clock = systemClock;
   const scan = newScanStats();
   const startMs = clock.ticksMs();

@@ -4,7 +4,6 @@
  */
 
 import { createMemoryFile, spoolToTempFile } from "../../../adapters/disk/log-file.ts";
-import { bunSearch } from "../../../adapters/runtime/bun/byte-search.ts";
 import { sampleWrapping, type Wrapping } from "../../../core/analysis/logfile/line-labels.ts";
 import type {
   LineTimestamper,
@@ -21,6 +20,7 @@ import {
   scanTimeSpan,
   type TimeSpan,
 } from "../../../core/analysis/logfile/time-span.ts";
+import { portableSearch } from "../../../core/lib/bytes/search.ts";
 import type { StreamId } from "../../../core/model/block.ts";
 import type { LogFile } from "../../../core/ports/log-file.ts";
 import { type FileStream, hasColours } from "../../../core/query/engine/files/file-reader.ts";
@@ -245,7 +245,8 @@ export class InputFile implements FileStream {
    */
   async mayHaveColours(): Promise<boolean> {
     if (this.#file.openAt === undefined) return !this.isEmpty;
-    for await (const text of readBatches(this.#file)) if (hasColours(text, bunSearch)) return true;
+    for await (const text of readBatches(this.#file))
+      if (hasColours(text, portableSearch)) return true;
     return false;
   }
 

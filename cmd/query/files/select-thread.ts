@@ -3,9 +3,10 @@
  * one worker thread, which selects their matching lines. This file has both ends of that exchange.
  * The regular query threads are not used, because they take long to load the whole engine.
  */
-import { bunSearch } from "../../../adapters/runtime/bun/byte-search.ts";
+
 import { serveTasks, ThreadPool } from "../../../adapters/runtime/bun/thread-pool.ts";
 import type { Rows } from "../../../core/analysis/logfile/line-splitter.ts";
+import { portableSearch } from "../../../core/lib/bytes/search.ts";
 import {
   createSelectHandler,
   type SelectTask,
@@ -26,5 +27,5 @@ export async function runOnThread(task: SelectTask): Promise<Rows | undefined> {
 
 /** The worker thread's entry point. */
 export function serveSelectTasks(): void {
-  serveTasks(createSelectHandler(bunSearch));
+  serveTasks(createSelectHandler(portableSearch));
 }

@@ -39,7 +39,7 @@ export function compilePrefilter(
   for (const planned of searches) {
     if (planned.kind === "regex") {
       const pattern = byRegex ? undefined : compileBytePattern(planned.pattern);
-      if (pattern && search.latin1) byRegex = createRegexPrefilter(pattern, search.latin1);
+      if (pattern) byRegex = createRegexPrefilter(pattern, search.latin1);
       continue;
     }
     const { literals } = planned;
