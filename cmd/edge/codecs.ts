@@ -1,23 +1,15 @@
-/**
- * Selects the compression codecs of the serverless worker: the platform's native zlib module if it
- * supports zstd, and the portable implementations otherwise.
- */
-import * as zlib from "node:zlib";
+/** The compression codecs of the serverless worker. */
 import { bunCodecs } from "../../adapters/runtime/bun/codecs.ts";
-import { portableCodecs } from "../../core/lib/compress/codecs.ts";
 import type { Codecs, EncodingName } from "../../core/ports/codecs.ts";
-
-const hasZstd = typeof zlib.zstdDecompressSync === "function";
-const baseCodecs = hasZstd ? bunCodecs : portableCodecs;
 
 /** Cloudflare's zlib rejects an output limit above 128 MiB, which is a worker's total memory. */
 const MAX_DECOMPRESSED_BYTES = 128 << 20;
 
 export const codecs: Codecs = {
-  ...baseCodecs,
+  ...bunCodecs,
   decompress: (encoding, bytes, options) => {
     const maxBytes = Math.min(options.maxBytes, MAX_DECOMPRESSED_BYTES);
-    return baseCodecs.decompress(encoding, bytes, { ...options, maxBytes });
+    return bunCodecs.decompress(encoding, bytes, { ...options, maxBytes });
   },
 };
 

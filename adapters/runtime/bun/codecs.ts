@@ -1,22 +1,19 @@
 /**
- * Compression codecs backed by the runtime's native zlib and zstd. Most calls are synchronous,
- * because blocks are too small to be worth handing to a thread pool. They use `node:zlib`, which
- * works on Bun, Node and Deno; Bun's own gzip functions measured no faster.
+ * The codecs with the runtime's native zstd. Most calls are synchronous, because blocks are too small
+ * to be worth handing to a thread pool.
  */
 
 import { promisify } from "node:util";
 import * as zlib from "node:zlib";
-import { BUILTIN_CODECS, type Codec, createCodecs } from "../../../core/lib/compress/codecs.ts";
-import { concatBytes } from "../../../core/lib/compress/concat.ts";
-import { withLokiHeader } from "../../../core/lib/compress/deflate.ts";
-import { readZstdFrames, type ZstdFrame, zstdDecode } from "../../../core/lib/compress/zstd.ts";
-import { Corrupt, TooLarge, Unavailable } from "../../../core/model/errors.ts";
+import { createCodecs } from "../../../core/lib/compress/codecs.ts";
 import {
-  type Codecs,
-  ENCODINGS,
-  type Encoding,
-  type StreamingCompressor,
-} from "../../../core/ports/codecs.ts";
+  asUint8Array,
+  createBoundedDecompressor,
+  withLokiHeader,
+} from "../../../core/lib/compress/deflate.ts";
+import { readZstdFrames, type ZstdFrame, zstdDecode } from "../../../core/lib/compress/zstd.ts";
+import { Corrupt, Unavailable } from "../../../core/model/errors.ts";
+import { type Codecs, ENCODINGS, type Encoding } from "../../../core/ports/codecs.ts";
 
 const IS_BUN = "Bun" in globalThis;
 /** Node before 22.15 has no zstd and falls back to the portable decoder. */
@@ -45,47 +42,29 @@ function zstdParams(level: number): Record<number, number> {
   };
 }
 
-export const bunCodecs: Codecs = createCodecs(
-  {
-    ...BUILTIN_CODECS,
-    gzip: {
-      compress: (bytes) => withLokiHeader(asUint8Array(zlib.gzipSync(bytes))),
-      decompress: (bytes, maxBytes, sizeHint) =>
-        gunzip(bytes, maxBytes, sizeHint, bufferSizeFromTrailer(bytes, maxBytes)),
-    },
-    flate: {
-      compress: (bytes) => asUint8Array(zlib.deflateRawSync(bytes)),
-      decompress: createBoundedDecompressor("flate", zlib.inflateRawSync),
-    },
-    zstd: {
-      compress: (bytes, useHighLevel) => {
-        if (bytes.length === 0) return bytes;
-        if (!HAS_ZSTD)
-          throw new Unavailable("this runtime cannot write zstd: use Bun, Deno or Node 22.15");
-        const params = useHighLevel ? ZSTD_PARAMS_HIGH : ZSTD_PARAMS;
-        // For the many tiny parts of an index segment, the default buffer costs more than the work.
-        const chunkSize = Math.min(
-          bytes.length + zlib.constants.Z_MIN_CHUNK,
-          zlib.constants.Z_DEFAULT_CHUNK,
-        );
-        return asUint8Array(zlib.zstdCompressSync(bytes, { params, chunkSize }));
-      },
-      decompress: (bytes, maxBytes, sizeHint) => {
-        if (!HAS_ZSTD) return zstdDecode(bytes, maxBytes);
-        // Bun returns partial output for a truncated frame without an error, so check the frames
-        // first.
-        const frames = readZstdFrames(bytes, maxBytes);
-        const isSized = IS_BUN && frames.length === 1 && declaresSmallSize(frames[0]!);
-        return isSized
-          ? decompressSizedZstdFrame(bytes)
-          : decompressZstd(bytes, maxBytes, sizeHint);
-      },
-    },
+export const bunCodecs: Codecs = createCodecs({
+  compress: (bytes, useHighLevel) => {
+    if (bytes.length === 0) return bytes;
+    if (!HAS_ZSTD)
+      throw new Unavailable("this runtime cannot write zstd: use Bun, Deno or Node 22.15");
+    const params = useHighLevel ? ZSTD_PARAMS_HIGH : ZSTD_PARAMS;
+    // For the many tiny parts of an index segment, the default buffer costs more than the work.
+    const chunkSize = Math.min(
+      bytes.length + zlib.constants.Z_MIN_CHUNK,
+      zlib.constants.Z_DEFAULT_CHUNK,
+    );
+    return asUint8Array(zlib.zstdCompressSync(bytes, { params, chunkSize }));
   },
-  createGzipStream,
-);
+  decompress: (bytes, maxBytes, sizeHint) => {
+    if (!HAS_ZSTD) return zstdDecode(bytes, maxBytes);
+    // Bun returns partial output for a truncated frame without an error, so check the frames
+    // first.
+    const frames = readZstdFrames(bytes, maxBytes);
+    const isSized = IS_BUN && frames.length === 1 && declaresSmallSize(frames[0]!);
+    return isSized ? decompressSizedZstdFrame(bytes) : decompressZstd(bytes, maxBytes, sizeHint);
+  },
+});
 
-const gunzip = createBoundedDecompressor("gzip", zlib.gunzipSync);
 const decompressZstd = createBoundedDecompressor("zstd", zlib.zstdDecompressSync);
 
 /**
@@ -152,91 +131,4 @@ export function compressAsync(
     default:
       return undefined;
   }
-}
-
-/** Asynchronous, because large files would block the event loop. */
-function createGzipStream(): StreamingCompressor {
-  const gzip = zlib.createGzip({ chunkSize: 64 * 1024 });
-  // Collect the output pieces and join them once, since a growing buffer would be copied
-  // repeatedly.
-  const pieces: Uint8Array[] = [];
-  let size = 0;
-  const done = new Promise<void>((resolve, reject) => {
-    gzip.on("data", (piece: Uint8Array) => {
-      pieces.push(piece);
-      size += piece.length;
-    });
-    gzip.on("end", resolve);
-    gzip.on("error", reject);
-  });
-  // The failure is reported through write() or finish().
-  done.catch(() => {});
-  return {
-    write: (piece) =>
-      new Promise((resolve, reject) => {
-        gzip.write(piece, (error) => (error ? reject(error) : resolve()));
-      }),
-    finish: async () => {
-      gzip.end();
-      await done;
-      return withLokiHeader(asUint8Array(concatBytes(pieces, size)));
-    },
-  };
-}
-
-type Decompress = (
-  bytes: Uint8Array,
-  options: { maxOutputLength: number; chunkSize: number },
-) => Uint8Array;
-
-type Decompressor = (
-  ...args: [...Parameters<Codec["decompress"]>, chunkSize?: number]
-) => Uint8Array;
-
-/** Wraps a zlib function with a size limit, and converts its errors to TooLarge or Corrupt. */
-function createBoundedDecompressor(name: string, decompress: Decompress): Decompressor {
-  return (bytes, maxBytes, sizeHint, chunkSize = estimateBufferSize(bytes.length, sizeHint)) => {
-    try {
-      // zlib throws when the output exceeds maxOutputLength, and does not accept a limit of 0.
-      return asUint8Array(decompress(bytes, { maxOutputLength: Math.max(1, maxBytes), chunkSize }));
-    } catch (error) {
-      const isTooLarge = error instanceof Error && "code" in error && error.code === TOO_LARGE;
-      const what = `${name} data of ${bytes.length} bytes`;
-      if (isTooLarge) throw new TooLarge(`${what} holds over ${maxBytes} bytes`, { cause: error });
-      throw new Corrupt(`${what} is damaged`, { cause: error });
-    }
-  };
-}
-
-const TOO_LARGE = "ERR_BUFFER_TOO_LARGE";
-
-/** Estimates a buffer that holds the whole output, which is 50 % faster than many small buffers. */
-function estimateBufferSize(compressedSize: number, hint = 6 * compressedSize): number {
-  return Math.min(Math.max(Math.ceil(1.25 * hint), 4096), 1 << 20);
-}
-
-/** Deflate's maximum expansion ratio. */
-const MAX_DEFLATE_RATIO = 1032;
-const MAX_DECLARED_SIZE = 64 << 20;
-
-/**
- * Returns a buffer size from the gzip trailer, if plausible, so that the output is allocated only
- * once. It includes some slack, because zlib allocates again when a buffer is full.
- */
-function bufferSizeFromTrailer(bytes: Uint8Array, maxBytes: number): number | undefined {
-  // The smallest gzip file has 20 bytes. The last four hold the last member's decompressed size.
-  if (bytes.length < 20) return undefined;
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const size = view.getUint32(bytes.length - 4, true);
-  const isPlausible =
-    size <= Math.min(maxBytes, MAX_DECLARED_SIZE, MAX_DEFLATE_RATIO * bytes.length);
-  // Outputs of up to 64 KiB are left to the default estimate.
-  return isPlausible && size > 1 << 16 ? size + 64 : undefined;
-}
-
-/**
- * Returns a plain Uint8Array view of the bytes, because Buffer overrides `slice` and `subarray`.
- */
-function asUint8Array(bytes: Uint8Array): Uint8Array {
-  return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

@@ -1,17 +1,10 @@
 /**
- * Compresses and decompresses data in each encoding that a Loki chunk may have. `portableCodecs`
- * works on every runtime. The Bun and Node adapters use `createCodecs` to combine `BUILTIN_CODECS`
- * with their faster native codecs.
+ * Compresses and decompresses data in each encoding that a Loki chunk may have. Only zstd
+ * depends on the runtime.
  */
 import { Corrupt, Unavailable } from "../../model/errors.ts";
-import {
-  type Codecs,
-  ENCODINGS,
-  type Encoding,
-  type EncodingName,
-  type StreamingCompressor,
-} from "../../ports/codecs.ts";
-import { createStreamingGzip, deflate, inflate } from "./deflate.ts";
+import { type Codecs, ENCODINGS, type Encoding, type EncodingName } from "../../ports/codecs.ts";
+import { createGzipStream, GZIP, RAW_DEFLATE } from "./deflate.ts";
 import { type Lz4BlockId, lz4DecodeFrames, lz4EncodeFrame } from "./lz4.ts";
 import { snappyFrame, snappyUnframe } from "./snappy-frame.ts";
 import { zstdDecode } from "./zstd.ts";
@@ -33,40 +26,29 @@ export interface Codec {
   ): Uint8Array | Promise<Uint8Array>;
 }
 
-/** The codecs that core implements itself on every runtime. */
-export const BUILTIN_CODECS = {
+const BUILTIN_CODECS = {
   none: { compress: (bytes) => bytes, decompress: checkSize },
+  gzip: GZIP,
+  flate: RAW_DEFLATE,
   snappy: { compress: snappyFrame, decompress: snappyUnframe },
   // The arguments 4 to 7 are LZ4's codes for the maximum block size.
   "lz4-64k": lz4(4),
   "lz4-256k": lz4(5),
   "lz4-1M": lz4(6),
   lz4: lz4(7),
-} satisfies Partial<Record<EncodingName, Codec>>;
+} satisfies Record<Exclude<EncodingName, "zstd">, Codec>;
 
-/** Needs only web streams. Gzip and deflate are asynchronous, and zstd can only be decoded. */
-export const portableCodecs: Codecs = createCodecs(
-  {
-    ...BUILTIN_CODECS,
-    gzip: webStream("gzip"),
-    flate: webStream("deflate-raw"),
-    zstd: {
-      compress: () => {
-        throw new Unavailable("zstd is written by the runtime's codec");
-      },
-      decompress: zstdDecode,
-    },
+/** These work on every runtime, but can only decode zstd. */
+export const portableCodecs: Codecs = createCodecs({
+  compress: () => {
+    throw new Unavailable("zstd is written by the runtime's codec");
   },
-  createStreamingGzip,
-);
+  decompress: zstdDecode,
+});
 
-/** Builds the Codecs port from a complete table and a streaming gzip compressor. */
-export function createCodecs(
-  table: Readonly<Record<EncodingName, Codec>>,
-  gzip: () => StreamingCompressor,
-): Codecs {
+export function createCodecs(zstd: Codec): Codecs {
   const byNumber: Codec[] = [];
-  for (const [name, codec] of Object.entries(table)) {
+  for (const [name, codec] of Object.entries({ ...BUILTIN_CODECS, zstd })) {
     byNumber[ENCODINGS[name as EncodingName]] = codec;
   }
   const find = (encoding: Encoding): Codec => {
@@ -81,19 +63,12 @@ export function createCodecs(
       // Some encodings write empty input as no bytes, which their decoders do not accept.
       return bytes.length === 0 ? bytes : codec.decompress(bytes, maxBytes, sizeHint);
     },
-    gzip,
+    gzip: createGzipStream,
   };
 }
 
 function lz4(blockId: Lz4BlockId): Codec {
   return { compress: (bytes) => lz4EncodeFrame(bytes, blockId), decompress: lz4DecodeFrames };
-}
-
-function webStream(format: "gzip" | "deflate-raw"): Codec {
-  return {
-    compress: (bytes) => deflate(format, bytes),
-    decompress: (bytes, maxSize) => inflate(format, bytes, maxSize),
-  };
 }
 
 function checkSize(bytes: Uint8Array, maxSize: number): Uint8Array {

@@ -1,13 +1,9 @@
-/**
- * Gzip and raw deflate through the web compression streams. They are slow for small blocks, so
- * adapters use a synchronous zlib where the runtime has one.
- */
-
+/** Gzip and raw deflate from `node:zlib`, with Loki's header, size limits and our errors. */
+import { pipeline, Readable } from "node:stream";
+import * as zlib from "node:zlib";
 import { Corrupt, TooLarge } from "../../model/errors.ts";
 import type { StreamingCompressor } from "../../ports/codecs.ts";
 import { concatBytes } from "./concat.ts";
-
-export type DeflateFormat = "gzip" | "deflate-raw";
 
 /**
  * The header that Loki's gzip writer produces: Go's zero time, no level, unknown OS. Any header
@@ -15,137 +11,127 @@ export type DeflateFormat = "gzip" | "deflate-raw";
  */
 const GZIP_HEADER = Uint8Array.of(0x1f, 0x8b, 0x08, 0, 0, 0x09, 0x6e, 0x88, 0, 0xff);
 
-/**
- * Input is written in small slices: a runtime may inflate a whole slice 1032-fold before the size
- * can be checked.
- */
-const SLICE_SIZE = 16_384;
-
 /** Overwrites the header of a gzip member with Loki's. */
 export function withLokiHeader(member: Uint8Array): Uint8Array {
   member.set(GZIP_HEADER);
   return member;
 }
 
-export async function deflate(format: DeflateFormat, bytes: Uint8Array): Promise<Uint8Array> {
-  const compressed = await runTransform(
-    new CompressionStream(format),
-    bytes,
-    Number.POSITIVE_INFINITY,
-  );
-  return format === "gzip" ? withLokiHeader(compressed) : compressed;
-}
+const gunzip = createBoundedDecompressor("gzip", zlib.gunzipSync);
 
-/**
- * Builds one gzip member incrementally. Output is drained during writes, so the stream buffers
- * little.
- */
-export function createStreamingGzip(): StreamingCompressor {
-  const { readable, writable }: Transform = new CompressionStream("gzip");
-  const writer = writable.getWriter();
-  const compressed = readAll(readable, () => {});
-  // The writer sees the same failure.
-  compressed.catch(() => {});
-  return {
-    // Copy, because Node resolves a write before it has read the bytes.
-    write: (piece) => writeSlices(writer, piece.slice()),
-    finish: async () => {
-      await writer.close();
-      return withLokiHeader(await compressed);
-    },
-  };
-}
+export const GZIP = {
+  compress: (bytes: Uint8Array) => withLokiHeader(asUint8Array(zlib.gzipSync(bytes))),
+  decompress: (bytes: Uint8Array, maxBytes: number, sizeHint?: number) =>
+    gunzip(bytes, maxBytes, sizeHint, bufferSizeFromTrailer(bytes, maxBytes)),
+};
 
-/**
- * Throws Corrupt on damage, and as soon as the output exceeds the size limit. Raw deflate has no
- * checksum, and Deno returns partial output for truncated input, so only a chunk's own checksum
- * detects truncation there.
- */
-export async function inflate(
-  format: DeflateFormat,
-  bytes: Uint8Array,
-  maxSize: number,
-): Promise<Uint8Array> {
-  try {
-    return await runTransform(new DecompressionStream(format), bytes, maxSize);
-  } catch (error) {
-    if (error instanceof Corrupt) throw error;
-    throw new Corrupt(`${format} data of ${bytes.length} bytes is damaged`, { cause: error });
-  }
-}
+export const RAW_DEFLATE = {
+  compress: (bytes: Uint8Array) => asUint8Array(zlib.deflateRawSync(bytes)),
+  decompress: createBoundedDecompressor("flate", zlib.inflateRawSync),
+};
 
 /** Decompresses a gzip file that is too large for memory. Throws Corrupt on damage. */
 export async function* gunzipStream(
   compressed: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
-  const { readable, writable }: Transform = new DecompressionStream("gzip");
-  const writer = writable.getWriter();
-  const reader = readable.getReader();
-  const feeding = (async () => {
-    for await (const piece of compressed) await writeSlices(writer, piece);
-    await writer.close();
-  })();
-  // The reader sees the same failure, or has stopped early.
-  feeding.catch((error: unknown) => writer.abort(error).catch(() => {}));
+  const input = Readable.from(compressed, { objectMode: false });
   try {
-    for (;;) {
-      const { done, value } = await reader.read();
-      if (done) return;
-      yield value;
-    }
+    // A failure of either stream also ends the iteration.
+    for await (const piece of pipeline(input, zlib.createGunzip({ chunkSize: 64 << 10 }), () => {}))
+      yield asUint8Array(piece);
   } catch (error) {
-    // Every runtime reports damage as a TypeError. Other errors come from fetching the input.
-    if (!(error instanceof TypeError)) throw error;
+    // Errors without a code of zlib come from fetching the input.
+    if (!String((error as { code?: unknown }).code).startsWith("Z_")) throw error;
     throw new Corrupt("gzip data is damaged", { cause: error });
-  } finally {
-    await reader.cancel().catch(() => {});
   }
 }
 
-type Transform = ReadableWritablePair<Uint8Array, BufferSource>;
-
-async function runTransform(transform: Transform, bytes: Uint8Array, maxSize: number) {
-  const feeding = feed(transform.writable.getWriter(), bytes);
-  // The reader sees the same failure. This prevents an unhandled rejection.
-  feeding.catch(() => {});
-  const output = await readAll(transform.readable, (size) => {
-    if (size > maxSize) throw new TooLarge(`${bytes.length} bytes hold over ${maxSize}`);
-  });
-  await feeding;
-  return output;
-}
-
-/** `check` receives the size so far, and can cancel the stream by throwing. */
-async function readAll(
-  readable: ReadableStream<Uint8Array>,
-  check: (size: number) => void,
-): Promise<Uint8Array> {
-  const reader = readable.getReader();
+/** Asynchronous, because large files would block the event loop. */
+export function createGzipStream(): StreamingCompressor {
+  const gzip = zlib.createGzip({ chunkSize: 64 * 1024 });
+  // Collect the output pieces and join them once, since a growing buffer would be copied
+  // repeatedly.
   const pieces: Uint8Array[] = [];
   let size = 0;
-  for (;;) {
-    const { done, value } = await reader.read();
-    if (done) return concatBytes(pieces, size);
-    size += value.length;
+  const done = new Promise<void>((resolve, reject) => {
+    gzip.on("data", (piece: Uint8Array) => {
+      pieces.push(piece);
+      size += piece.length;
+    });
+    gzip.on("end", resolve);
+    gzip.on("error", reject);
+  });
+  // The failure is reported through write() or finish().
+  done.catch(() => {});
+  return {
+    write: (piece) =>
+      new Promise((resolve, reject) => {
+        gzip.write(piece, (error) => (error ? reject(error) : resolve()));
+      }),
+    finish: async () => {
+      gzip.end();
+      await done;
+      return withLokiHeader(asUint8Array(concatBytes(pieces, size)));
+    },
+  };
+}
+
+type Decompress = (
+  bytes: Uint8Array,
+  options: { maxOutputLength: number; chunkSize: number },
+) => Uint8Array;
+
+type Decompressor = (
+  bytes: Uint8Array,
+  maxBytes: number,
+  sizeHint?: number,
+  chunkSize?: number,
+) => Uint8Array;
+
+/** Wraps a zlib function with a size limit, and converts its errors to TooLarge or Corrupt. */
+export function createBoundedDecompressor(name: string, decompress: Decompress): Decompressor {
+  return (bytes, maxBytes, sizeHint, chunkSize = estimateBufferSize(bytes.length, sizeHint)) => {
     try {
-      check(size);
+      // zlib throws when the output exceeds maxOutputLength, and does not accept a limit of 0.
+      return asUint8Array(decompress(bytes, { maxOutputLength: Math.max(1, maxBytes), chunkSize }));
     } catch (error) {
-      await reader.cancel();
-      throw error;
+      const isTooLarge = error instanceof Error && "code" in error && error.code === TOO_LARGE;
+      const what = `${name} data of ${bytes.length} bytes`;
+      if (isTooLarge) throw new TooLarge(`${what} holds over ${maxBytes} bytes`, { cause: error });
+      throw new Corrupt(`${what} is damaged`, { cause: error });
     }
-    pieces.push(value);
-  }
+  };
 }
 
-async function feed(writer: WritableStreamDefaultWriter<BufferSource>, bytes: Uint8Array) {
-  await writeSlices(writer, bytes);
-  await writer.close();
+const TOO_LARGE = "ERR_BUFFER_TOO_LARGE";
+
+/** Estimates a buffer that holds the whole output, which is 50 % faster than many small buffers. */
+function estimateBufferSize(compressedSize: number, hint = 6 * compressedSize): number {
+  return Math.min(Math.max(Math.ceil(1.25 * hint), 4096), 1 << 20);
 }
 
-async function writeSlices(writer: WritableStreamDefaultWriter<BufferSource>, bytes: Uint8Array) {
-  for (let offset = 0; offset < bytes.length; offset += SLICE_SIZE) {
-    const slice = bytes.subarray(offset, offset + SLICE_SIZE) as Uint8Array<ArrayBuffer>;
-    // Compression streams reject shared memory, so that is copied.
-    await writer.write(bytes.buffer instanceof ArrayBuffer ? slice : new Uint8Array(slice));
-  }
+/** Deflate's maximum expansion ratio. */
+const MAX_DEFLATE_RATIO = 1032;
+const MAX_DECLARED_SIZE = 64 << 20;
+
+/**
+ * Returns a buffer size from the gzip trailer, if plausible, so that the output is allocated only
+ * once. It includes some slack, because zlib allocates again when a buffer is full.
+ */
+function bufferSizeFromTrailer(bytes: Uint8Array, maxBytes: number): number | undefined {
+  // The smallest gzip file has 20 bytes. The last four hold the last member's decompressed size.
+  if (bytes.length < 20) return undefined;
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const size = view.getUint32(bytes.length - 4, true);
+  const isPlausible =
+    size <= Math.min(maxBytes, MAX_DECLARED_SIZE, MAX_DEFLATE_RATIO * bytes.length);
+  // Outputs of up to 64 KiB are left to the default estimate.
+  return isPlausible && size > 1 << 16 ? size + 64 : undefined;
+}
+
+/**
+ * Returns a plain Uint8Array view of the bytes, because Buffer overrides `slice` and `subarray`.
+ */
+export function asUint8Array(bytes: Uint8Array): Uint8Array {
+  return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
