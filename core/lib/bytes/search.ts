@@ -1,6 +1,10 @@
 /** Substring search over bytes, with the vectorised `Buffer.indexOf` that every runtime has. */
 import { Buffer } from "node:buffer";
 import type { ByteSearch } from "../../ports/byte-search.ts";
+import { findLinear } from "./linear-search.ts";
+
+/** On Node, the search for a longer needle can take quadratic time. */
+const MAX_NATIVE_NEEDLE_BYTES = 250;
 
 // Buffer's methods accept any byte array as `this`, so no wrapper is allocated per block.
 export const portableSearch: ByteSearch = {
@@ -8,6 +12,8 @@ export const portableSearch: ByteSearch = {
   indexOf: (text, needle, from) => {
     // For an empty needle, Buffer.indexOf reports a match even if `from` is past the end.
     if (needle.length === 0) return from <= text.length ? from : -1;
+    if (needle.length > MAX_NATIVE_NEEDLE_BYTES)
+      return findLinear(text, needle, { from, end: text.length });
     return Buffer.prototype.indexOf.call(text, needle, from);
   },
 };
