@@ -23,6 +23,8 @@ test("isLoopback() recognises every notation of a loopback address", () => {
     "127.1",
     "::ffff:10.0.0.1",
     "1::1",
+    "::127.0.0.1",
+    "0177.0.0.1",
   ]) {
     assert.equal(isLoopback(text), false, text);
   }

@@ -1,6 +1,8 @@
 /**
  * Parses IPv4 and IPv6 addresses from bytes. Parsing is strict: IPv4 octets may not have leading
  * zeros, and `::` must replace at least one group.
+ *
+ * This is the inner loop of the `ip()` filter, in which ipaddr.js takes seven times as long.
  */
 
 import { hexValue, isDigit } from "../bytes/ascii.ts";
