@@ -163,7 +163,7 @@ test("printed configurations and errors redact secrets", async () => {
             env: {},
           });
           for (const mode of ["all", "diff", "defaults"] as const) {
-            assertHidden(loaded.text(mode), secrets, mode);
+            assertHidden(await loaded.text(mode), secrets, mode);
           }
           assertHidden(loaded.warnings.join("\n"), secrets, "a warning");
           // Loading may succeed only if no mistake was added.

@@ -75,7 +75,7 @@ export interface CheckedSettings {
   readonly shutdownDelayMs: number;
   /** The grace period for in-flight requests at shutdown. */
   readonly gracefulStopMs: number;
-  readonly printConfig: (mode: PrintMode) => string;
+  readonly printConfig: (mode: PrintMode) => Promise<string>;
 }
 
 /** Settings for a run that starts no server: `-verify-config`, `-list-targets` and `-health`. */
@@ -154,8 +154,8 @@ export async function loadSettings(
       },
     }),
   };
-  if (loaded.print) process.stderr.write(`${formatConfigHeading()}${loaded.text("all")}`);
-  if (loaded.logReversed) logReversed(loaded.text("all"));
+  if (loaded.print) process.stderr.write(`${formatConfigHeading()}${await loaded.text("all")}`);
+  if (loaded.logReversed) logReversed(await loaded.text("all"));
   if (verifyOnly) return { ...settings, verifyOnly: true };
   await readOverrides(settings);
   return await withOpenedStores(settings);

@@ -16,7 +16,7 @@ test("-common.path-prefix moves everything that a default server stores", async 
     const { loaded } = await loadSettings([`-common.path-prefix=${folder}/`, "-verify-config"]);
     assert.equal(loaded.config.text("storage_config.filesystem.directory"), `${folder}/chunks`);
     assert.equal(loaded.config.text("ruler.storage.local.directory"), `${folder}/rules`);
-    assert.doesNotMatch(loaded.text("all"), /lokits-data/);
+    assert.doesNotMatch(await loaded.text("all"), /lokits-data/);
   });
 });
 

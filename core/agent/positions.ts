@@ -3,7 +3,6 @@
  * (a log file, the journal or a container), so that reading resumes there after a restart.
  */
 
-import { writeYaml } from "../config/write-yaml.ts";
 import { readYaml } from "../config/yaml.ts";
 import { compareText } from "../lib/bytes/text.ts";
 import { GoError } from "../lib/go/go-error.ts";
@@ -101,11 +100,10 @@ function parsePositionsFast(text: string): Map<string, string> | undefined {
 export function printPositions(positions: Positions): string {
   const sorted = [...positions].sort(([a], [b]) => compareText(a, b));
   if (sorted.length === 0) return "positions: {}\n";
-  const lines = sorted.map(([path, offset]) => {
-    if (PLAIN_PATH.test(path)) return `  ${path}: ${JSON.stringify(offset)}\n`;
-    // Let the YAML writer quote the path, as the key of a dummy entry.
-    const [, key] = /^([\s\S]*): x\n$/.exec(writeYaml({ [path]: "x" })) ?? [];
-    return `  ${key}: ${JSON.stringify(offset)}\n`;
-  });
+  // A JSON string is valid YAML, and far quicker to write for many paths.
+  const lines = sorted.map(
+    ([path, offset]) =>
+      `  ${PLAIN_PATH.test(path) ? path : JSON.stringify(path)}: ${JSON.stringify(offset)}\n`,
+  );
   return `positions:\n${lines.join("")}`;
 }

@@ -40,7 +40,7 @@ test("a file without a schema, shortcut flags and environment variables give the
       LOKITS_LISTEN: "81",
     }),
   ]) {
-    assert.equal(loaded.text("diff"), expected.text("diff"));
+    assert.equal(await loaded.text("diff"), await expected.text("diff"));
     assert.deepEqual(loaded.warnings, []);
   }
   assert.equal(expected.config.text("storage_config.filesystem.directory"), "/d/chunks");

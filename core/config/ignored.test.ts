@@ -127,6 +127,8 @@ test("the default server starts without warnings", async () => {
 test("explicit defaults cause no warning, except for usage reporting", async () => {
   const readFile = async () => SCHEMA;
   const { text } = await loadConfig({ args: ["-config.file=x"], readFile, env: {} });
-  const warnings = (await loadWarnings(text("defaults"))).map((warning) => warning.split(": ")[1]);
+  const warnings = (await loadWarnings(await text("defaults"))).map(
+    (warning) => warning.split(": ")[1],
+  );
   assert.deepEqual(warnings, ["lokits sends no usage reports"]);
 });

@@ -86,7 +86,7 @@ export interface LoadedConfig {
   /** Returns the configuration with one tenant's overrides applied. */
   withOverrides(overrides: Layer): Config;
   /** Prints the configuration as YAML, with secrets masked. */
-  text(mode: PrintMode): string;
+  text(mode: PrintMode): Promise<string>;
 }
 
 /**

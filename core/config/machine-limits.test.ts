@@ -26,7 +26,7 @@ test("the limits grow with the memory budget, and are never below Loki's", async
   assert.deepEqual(read((await load(400)).config), [50, 200, 50 * MB, 40_960, 40_960]);
   const large = await load(16_000);
   assert.deepEqual(read(large.config), [2000, 8000, 2000 * MB, 250_000, 250_000]);
-  assert.match(large.text("all"), /max_global_streams_per_user: 250000/);
+  assert.match(await large.text("all"), /max_global_streams_per_user: 250000/);
 });
 
 test("configured limits stay, even at Loki's values, and a configured rate keeps Loki's burst", async () => {

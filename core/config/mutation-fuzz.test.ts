@@ -85,7 +85,7 @@ test("a mutated configuration loads or fails with ConfigError", async () => {
         assert.ok(error instanceof ConfigError, error);
       });
       // A configuration that loads must also print.
-      const text = loaded?.text("all");
+      const text = await loaded?.text("all");
       assert.ok(text === undefined || text.length > 0);
     }),
     { seed: 20261123, numRuns: 150 },

@@ -10,8 +10,8 @@ import { isScalar, KEYS } from "./keys.ts";
 import { configTree, printConfig, type Tree } from "./print.ts";
 import { sameValue, type Value } from "./value.ts";
 
-function printAndParse(config: Config, mode: "all" | "diff"): Config {
-  const { layer, problems } = readFileLayer(printConfig(config, mode));
+async function printAndParse(config: Config, mode: "all" | "diff"): Promise<Config> {
+  const { layer, problems } = readFileLayer(await printConfig(config, mode));
   assert.deepEqual(problems, []);
   return new Config([layer]);
 }
@@ -22,8 +22,8 @@ function assertSame(left: Config, right: Config): void {
   }
 }
 
-test("defaults survive printing and reading", () => {
-  assertSame(new Config([]), printAndParse(new Config([]), "all"));
+test("defaults survive printing and reading", async () => {
+  assertSame(new Config([]), await printAndParse(new Config([]), "all"));
 });
 
 /** The built-in configuration as a user would write it. */
@@ -65,11 +65,11 @@ ruler:
   storage: {local: {writable: true}}
 `;
 
-test("the built-in configuration equals its YAML form and round-trips through printing", () => {
+test("the built-in configuration equals its YAML form and round-trips through printing", async () => {
   assert.deepEqual(DEFAULT_SERVER_LAYER, readFileLayer(DEFAULT_SERVER_YAML).layer);
   const config = new Config([DEFAULT_SERVER_LAYER]);
-  assertSame(config, printAndParse(config, "all"));
-  assertSame(config, printAndParse(config, "diff"));
+  assertSame(config, await printAndParse(config, "all"));
+  assertSame(config, await printAndParse(config, "diff"));
 });
 
 const TRICKY_TEXT = fc.oneof(
@@ -105,7 +105,7 @@ const VALUES_BY_TYPE: Readonly<Partial<Record<ScalarType, fc.Arbitrary<Value>>>>
   strings: fc.array(TRICKY_TEXT, { maxLength: 4 }),
 };
 
-test("any values survive printing and reading", () => {
+test("any values survive printing and reading", async () => {
   const keys = [...KEYS.values()].flatMap(({ path, type }) => {
     const values = typeof type === "string" ? VALUES_BY_TYPE[type] : undefined;
     return values === undefined ? [] : [{ path, values }];
@@ -119,10 +119,10 @@ test("any values survive printing and reading", () => {
         ),
       ),
     );
-  fc.assert(
-    fc.property(layers, (entries) => {
+  await fc.assert(
+    fc.asyncProperty(layers, async (entries) => {
       const config = new Config([new Map<string, Value>(entries)]);
-      const parsed = readFileLayer(printConfig(config, "diff"));
+      const parsed = readFileLayer(await printConfig(config, "diff"));
       assert.deepEqual(parsed.problems, []);
       const parsedConfig = new Config([parsed.layer]);
       for (const [path, value] of entries) assert.deepEqual(parsedConfig.value(path), value, path);
@@ -131,7 +131,7 @@ test("any values survive printing and reading", () => {
   );
 });
 
-test("secrets are masked in every mode", () => {
+test("secrets are masked in every mode", async () => {
   const layer = new Map<string, Value>();
   for (const { path, type } of KEYS.values()) {
     if (type === "secret") layer.set(path, "open sesame");
@@ -139,40 +139,40 @@ test("secrets are masked in every mode", () => {
   }
   assert.ok(layer.size > 10);
   for (const mode of ["all", "diff"] as const) {
-    assert.doesNotMatch(printConfig(new Config([layer]), mode), /sesame/);
+    assert.doesNotMatch(await printConfig(new Config([layer]), mode), /sesame/);
   }
 });
 
-test("diff mode prints only changed values, and defaults mode prints the defaults", () => {
+test("diff mode prints only changed values, and defaults mode prints the defaults", async () => {
   const config = new Config([
     readFileLayer("auth_enabled: false\nserver: {http_listen_port: 3100}").layer,
   ]);
-  assert.equal(printConfig(config, "diff"), "auth_enabled: false\n");
-  assert.match(printConfig(config, "defaults"), /^auth_enabled: true$/m);
-  assert.equal(printConfig(new Config([]), "diff"), "{}\n");
+  assert.equal(await printConfig(config, "diff"), "auth_enabled: false\n");
+  assert.match(await printConfig(config, "defaults"), /^auth_enabled: true$/m);
+  assert.equal(await printConfig(new Config([]), "diff"), "{}\n");
 });
 
-test("defaults are the same whatever is configured, and whatever was printed before", () => {
+test("defaults are the same whatever is configured, and whatever was printed before", async () => {
   const config = new Config([DEFAULT_SERVER_LAYER]);
-  const defaults = printConfig(new Config([]), "all");
-  assert.equal(printConfig(config, "defaults"), defaults);
-  const all = printConfig(config, "all");
+  const defaults = await printConfig(new Config([]), "all");
+  assert.equal(await printConfig(config, "defaults"), defaults);
+  const all = await printConfig(config, "all");
   assert.notEqual(all, defaults);
   // Printing in another mode must not affect the later results.
-  printConfig(config, "diff");
-  assert.equal(printConfig(config, "defaults"), defaults);
-  assert.equal(printConfig(config, "all"), all);
+  await printConfig(config, "diff");
+  assert.equal(await printConfig(config, "defaults"), defaults);
+  assert.equal(await printConfig(config, "all"), all);
   const common = configTree(config, "defaults")["common"] as Tree;
   assert.equal(common["path_prefix"], "");
   assert.equal(common["replication_factor"], 3);
 });
 
-test("mutating a printed tree changes neither the defaults nor the configuration", () => {
+test("mutating a printed tree changes neither the defaults nor the configuration", async () => {
   const config = new Config([DEFAULT_SERVER_LAYER]);
   for (const mode of ["defaults", "all"] as const) {
-    const before = printConfig(config, mode);
+    const before = await printConfig(config, mode);
     clearRecursively(configTree(config, mode));
-    assert.equal(printConfig(config, mode), before, mode);
+    assert.equal(await printConfig(config, mode), before, mode);
   }
 });
 

@@ -4,7 +4,6 @@ import { buildKeyTree, isScalar, KEYS, type Key, keysIn } from "./keys.ts";
 import { HEADERS, maskFreeForm } from "./mask.ts";
 import { SCALARS } from "./scalars.ts";
 import type { Item, Value } from "./value.ts";
-import { writeYaml } from "./write-yaml.ts";
 
 /**
  * Selects what to print: all effective values, only those that differ from the defaults, or the
@@ -13,7 +12,8 @@ import { writeYaml } from "./write-yaml.ts";
 export type PrintMode = "all" | "diff" | "defaults";
 
 /** Returns the configuration as YAML. Unset keys without a default are omitted. */
-export function printConfig(config: Config, mode: PrintMode): string {
+export async function printConfig(config: Config, mode: PrintMode): Promise<string> {
+  const { writeYaml } = await import("./write-yaml.ts");
   return writeYaml(configTree(config, mode));
 }
 

@@ -5,7 +5,7 @@ import { Config } from "../../config/config.ts";
 import { printConfig } from "../../config/print.ts";
 import { printAgentConfig, readAgentConfig } from "./config.ts";
 
-test("a printed configuration shows header names but hides their values", () => {
+test("a printed configuration shows header names but hides their values", async () => {
   const agent = readAgentConfig(`clients:
 - url: http://server/push
   headers: {X-Api-Key: hidden}
@@ -14,7 +14,7 @@ test("a printed configuration shows header names but hides their values", () => 
   const server = new Config([
     new Map([["limits_config.ruler_remote_write_headers", { "X-Api-Key": "hidden" }]]),
   ]);
-  for (const text of [printAgentConfig(agent), printConfig(server, "diff")]) {
+  for (const text of [printAgentConfig(agent), await printConfig(server, "diff")]) {
     assert.match(text, /X-Api-Key/);
     assert.doesNotMatch(text, /hidden/);
   }

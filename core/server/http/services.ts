@@ -101,7 +101,7 @@ export interface Admin {
   /** Reports readiness, with Loki's message if the process is not ready. */
   ready(): Readiness;
   /** The configuration as YAML: all of it, what differs from the defaults, or the defaults. Secrets are masked. */
-  config(mode: "all" | "diff" | "defaults"): string;
+  config(mode: "all" | "diff" | "defaults"): Promise<string>;
   /** Returns the state of each module of the target. */
   services(): readonly ServiceState[];
   logLevel(): Level;

@@ -52,9 +52,12 @@ export function adminRoutes({ admin, metrics, clock }: Services, settings: HttpS
     return textResponse(200, lines.join(""));
   }
 
-  function config({ request }: RouteCall): Response {
+  async function config({ request }: RouteCall): Promise<Response> {
     const mode = parseRequestUrl(request).searchParams.get("mode");
-    return textResponse(200, admin.config(mode === "diff" || mode === "defaults" ? mode : "all"));
+    return textResponse(
+      200,
+      await admin.config(mode === "diff" || mode === "defaults" ? mode : "all"),
+    );
   }
 
   /** Responds in OpenMetrics format if the client prefers it. */

@@ -2,7 +2,6 @@
  * Routes that show a tenant its effective limits: a published subset as JSON for Grafana's Logs
  * Drilldown app, and the full set as YAML.
  */
-import { writeYaml } from "../../config/write-yaml.ts";
 import { textResponse } from "../http/errors.ts";
 import { getLabelPolicy } from "../http/label-policy.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
@@ -47,7 +46,10 @@ export function drilldownRoutes(
     route(
       ["GET"],
       "/config/tenant/v1/limits",
-      (call) => textResponse(200, writeYaml(restrict(limits.getAll(getTenant(call)), call))),
+      async (call) => {
+        const { writeYaml } = await import("../../config/write-yaml.ts");
+        return textResponse(200, writeYaml(restrict(limits.getAll(getTenant(call)), call)));
+      },
       {
         ...METADATA_GROUP,
         tenants: "one",
