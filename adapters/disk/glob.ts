@@ -1,8 +1,10 @@
 /**
- * Expands promtail's globs: `*`, `?`, `[a-z]`, `{a,b}` and `**`. Each directory is listed once per
- * scan, however many patterns cover it.
+ * Expands globs: `*`, `?`, `[a-z]`, `{a,b}` and `**`. minimatch parses and matches them. The walk is
+ * ours, because the agent watches the directories that it lists and reports those that it cannot.
  */
 import { type Dirent, readdirSync, readlinkSync } from "node:fs";
+import { LRUCache } from "lru-cache";
+import { GLOBSTAR, Minimatch, type ParseReturnFiltered as Segment } from "minimatch";
 import { tryStat } from "./file-identity.ts";
 
 const GLOB_CHARS = /[*?[{]/;
@@ -13,10 +15,13 @@ const MAX_DEPTH = 64;
 export class GlobScan {
   readonly #listingCache = new Map<string, readonly Dirent[]>();
   readonly #includesPipes: boolean;
+  readonly #isLikeShell: boolean;
   /** The broken links and closed directories that may hide matching files, with the reason. */
   readonly unreadable = new Map<string, string>();
 
-  constructor({ includesPipes = false } = {}) {
+  /** As in a shell, `isLikeShell` matches anything that exists, but no hidden name with a wildcard. */
+  constructor({ includesPipes = false, isLikeShell = false } = {}) {
+    this.#isLikeShell = isLikeShell;
     this.#includesPipes = includesPipes;
   }
 
@@ -34,8 +39,7 @@ export class GlobScan {
       return this.#isFile(pattern) ? [pattern] : [];
     }
     const found = new Set<string>();
-    for (const expanded of expandBraces(pattern)) {
-      const segments = expanded.split("/");
+    for (const segments of compile(pattern, !this.#isLikeShell).set) {
       if (segments[0] === "") this.#walk("/", segments.slice(1), found, 0);
       else this.#walk(".", segments, found, 0);
     }
@@ -46,41 +50,43 @@ export class GlobScan {
    * Adds the files below `folder` that match `segments` to `found`. `depth` counts the directory
    * levels that `**` has matched so far.
    */
-  #walk(folder: string, segments: readonly string[], found: Set<string>, depth: number): void {
+  #walk(folder: string, segments: readonly Segment[], found: Set<string>, depth: number): void {
     const [segment, ...rest] = segments;
     if (segment === undefined) return;
     const isLast = rest.length === 0;
-    if (segment === "**") {
+    if (segment === GLOBSTAR) {
       // First let `**` match no directory. At the end of a pattern, it matches every file here.
-      this.#walk(folder, isLast ? ["*"] : rest, found, depth);
+      this.#walk(folder, isLast ? compile("*", !this.#isLikeShell).set[0]! : rest, found, depth);
       if (depth >= MAX_DEPTH) return;
       for (const item of this.#list(folder)) {
         // Symbolic links are not followed, because they may form cycles.
-        if (item.isDirectory()) this.#walk(joinPath(folder, item.name), segments, found, depth + 1);
+        if (item.isDirectory() && !(this.#isLikeShell && item.name.startsWith(".")))
+          this.#walk(joinPath(folder, item.name), segments, found, depth + 1);
       }
       return;
     }
-    if (!GLOB_CHARS.test(segment)) {
+    if (typeof segment === "string") {
       const path = joinPath(folder, segment);
       if (!isLast) this.#walk(path, rest, found, depth);
       else if (this.#isFile(path)) found.add(path);
       return;
     }
-    const name = compileSegment(segment);
     for (const item of this.#list(folder)) {
-      if (!name.test(item.name)) continue;
+      if (!segment.test(item.name)) continue;
       const path = joinPath(folder, item.name);
       // An entry that is neither a file nor a directory may be a symbolic link to one, so it is
       // tried too.
       if (!isLast) {
         if (!item.isFile()) this.#walk(path, rest, found, depth);
-      } else if (item.isFile() || (!item.isDirectory() && this.#isFile(path))) found.add(path);
+      } else if (this.#isLikeShell || item.isFile() || (!item.isDirectory() && this.#isFile(path)))
+        found.add(path);
     }
   }
 
   #isFile(path: string): boolean {
     const stat = tryStat(path);
-    if (stat !== undefined) return stat.isFile() || (this.#includesPipes && stat.isFIFO());
+    if (stat !== undefined)
+      return this.#isLikeShell || stat.isFile() || (this.#includesPipes && stat.isFIFO());
     try {
       const target = readlinkSync(path);
       this.unreadable.set(
@@ -121,73 +127,15 @@ function joinPath(folder: string, name: string): string {
 
 /** Whether a path would match if it existed. */
 export function matchesPattern(pattern: string, path: string): boolean {
-  const matches = ([segment, ...rest]: readonly string[], names: readonly string[]): boolean => {
-    if (segment === undefined || names.length === 0)
-      return segment === undefined && names.length === 0;
-    if (segment === "**")
-      return rest.length === 0 || names.some((_, offset) => matches(rest, names.slice(offset)));
-    return compileSegment(segment).test(names[0]!) && matches(rest, names.slice(1));
-  };
-  return (
-    pattern === path ||
-    expandBraces(pattern).some((expanded) => matches(expanded.split("/"), path.split("/")))
-  );
+  return pattern === path || compile(pattern, true).match(path);
 }
 
-/** Expands brace alternatives: `a{b,c}d` becomes `abd` and `acd`. */
-function expandBraces(pattern: string): string[] {
-  const open = pattern.indexOf("{");
-  if (open < 0) return [pattern];
-  let depth = 0;
-  // The offsets of the opening brace, its top-level commas and the closing brace.
-  const separators = [open];
-  for (let offset = open; offset < pattern.length; offset++) {
-    if (pattern[offset] === "{") depth++;
-    else if (pattern[offset] === "," && depth === 1) separators.push(offset);
-    else if (pattern[offset] === "}" && --depth === 0) {
-      separators.push(offset);
-      const before = pattern.slice(0, open);
-      const after = pattern.slice(offset + 1);
-      return separators
-        .slice(1)
-        .flatMap((end, index) =>
-          expandBraces(before + pattern.slice(separators[index]! + 1, end) + after),
-        );
-    }
-  }
-  return [pattern];
-}
+const compiled = new LRUCache<string, Minimatch>({ max: 10_000 });
 
-const OPTIONALLY_ESCAPED_CHAR = /\\?[\s\S]/g;
-/** Captures the negation (`!` or `^`), if any, and the characters of the class. */
-const ESCAPED_CHAR_CLASS = /\\\[(!|\\\^)?((?:[^\\\]]|\\[^\]])+)\\\]/g;
-
-const REGEX_CACHE = new Map<string, RegExp>();
-const MAX_REGEX_CACHE = 10_000;
-
-/** Compiles one path segment of a glob, such as `*.log`, to a regular expression. */
-function compileSegment(segment: string): RegExp {
-  let regex = REGEX_CACHE.get(segment);
-  if (regex === undefined) {
-    // Collapse consecutive stars. They match the same names as one star, but cause backtracking.
-    const glob = segment.replace(/\*+/g, "*");
-    // Escape every character first, and then turn escaped `\[a-z\]` back into a character class.
-    const escaped = glob.replace(OPTIONALLY_ESCAPED_CHAR, translateChar);
-    regex = new RegExp(`^${escaped.replace(ESCAPED_CHAR_CLASS, formatCharClass)}$`, "su");
-    if (REGEX_CACHE.size >= MAX_REGEX_CACHE) REGEX_CACHE.clear();
-    REGEX_CACHE.set(segment, regex);
-  }
-  return regex;
-}
-
-function translateChar(char: string): string {
-  if (char === "*") return "[^/]*";
-  if (char === "?") return "[^/]";
-  const isEscaped = char.length === 2;
-  if (isEscaped) return `\\u{${char.charCodeAt(1).toString(16)}}`;
-  return char.replace(/[\\^$.+()[\]{}|/]/, "\\$&");
-}
-
-function formatCharClass(_: string, negation: string | undefined, inside: string): string {
-  return `[${negation === undefined ? "" : "^"}${inside}]`;
+function compile(pattern: string, dot: boolean): Minimatch {
+  const key = `${dot} ${pattern}`;
+  // Promtail's globs have none of the shell's extensions.
+  const options = { dot, noext: true, nonegate: true, nocomment: true, optimizationLevel: 0 };
+  if (!compiled.has(key)) compiled.set(key, new Minimatch(pattern, options));
+  return compiled.get(key)!;
 }

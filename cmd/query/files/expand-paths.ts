@@ -3,9 +3,7 @@
  * into the list of files to read.
  */
 import { lstatSync, readdirSync, realpathSync, statSync } from "node:fs";
-import fs from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { GlobScan } from "../../../adapters/disk/glob.ts";
 import { UsageError } from "../../terminal/flags.ts";
 
 export interface ExpandedPaths {
@@ -60,18 +58,10 @@ export async function expandPaths(
 async function expandPattern(pattern: string): Promise<readonly string[]> {
   // An existing path is taken literally, even if it contains glob characters.
   if (!/[*?[{]/.test(pattern) || exists(pattern)) return [pattern];
-  const paths = (await matchGlob(pattern)).sort();
+  const { GlobScan } = await import("../../../adapters/disk/glob.ts");
+  const paths = new GlobScan({ isLikeShell: true }).expand(pattern).sort();
   if (paths.length === 0) throw new UsageError(`no file matches ${pattern}`);
   return paths;
-}
-
-/**
- * Expands a glob. Node 20 has no fs.glob, so there the log agent's glob scanner is used, which
- * matches files but not folders.
- */
-async function matchGlob(pattern: string): Promise<string[]> {
-  if (typeof fs.glob !== "function") return new GlobScan().expand(pattern);
-  return await Array.fromAsync(fs.glob(pattern));
 }
 
 /**
