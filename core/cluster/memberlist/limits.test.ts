@@ -31,10 +31,16 @@ test("a stream is rejected by its declared size, before the rest arrives", async
     // This MessagePack map has one value, which declares a size of 32 MiB.
     [
       Uint8Array.of(MESSAGE_TYPE.compress, 0x81, 0xa0, 0xdb, 2, 0, 0, 0),
-      /more than 20971520 bytes/,
+      /length exceeded.*20971520/,
     ],
     // This MessagePack map declares 2^24 fields.
-    [Uint8Array.of(MESSAGE_TYPE.pushPull, 0xdf, 1, 0, 0, 0), /fields, at most 256/],
+    [Uint8Array.of(MESSAGE_TYPE.pushPull, 0xdf, 1, 0, 0, 0), /map length.*256/],
+    // Maps and arrays cannot be nested without end.
+    [
+      Uint8Array.of(MESSAGE_TYPE.pushPull, ...Array(300).fill([0x81, 0xa0]).flat()),
+      /more than 256 fields/,
+    ],
+    [Uint8Array.of(MESSAGE_TYPE.pushPull, 0x81, 0xa0, 0x91, 0x91), /array length/],
     [compressMessage(Uint8Array.of(MESSAGE_TYPE.pushPull)), /ends early/],
     // Compression, which is type 9, cannot be nested in a stream.
     [compressMessage(compressMessage(Uint8Array.of(0))), /unknown message type 9/],
