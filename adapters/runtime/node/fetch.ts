@@ -9,7 +9,6 @@ import https from "node:https";
 import { pipeline, Readable } from "node:stream";
 import { createGunzip } from "node:zlib";
 import type { Transport } from "../../../core/lib/net/transport.ts";
-import { toHeaders } from "./messages.ts";
 import { connectionOptions } from "./transport.ts";
 
 export interface FetchOptions extends RequestInit, Transport {
@@ -116,4 +115,12 @@ function toResponse(incoming: IncomingMessage, { decompress = true }: FetchOptio
     statusText,
     headers,
   });
+}
+
+/** Keeps all values of repeated headers, some of which Node's `headers` drops. */
+function toHeaders({ rawHeaders }: IncomingMessage): Headers {
+  const headers = new Headers();
+  for (let offset = 0; offset < rawHeaders.length; offset += 2)
+    headers.append(rawHeaders[offset]!, rawHeaders[offset + 1]!);
+  return headers;
 }

@@ -41,6 +41,17 @@ if (!("Bun" in globalThis)) {
     await server.stop(0);
   });
 
+  test("a body that fails at once is not delivered as complete", async () => {
+    const pull = (controller: ReadableStreamDefaultController) =>
+      controller.error(new Error("cut"));
+    const server = await listen({
+      ...BASE_OPTIONS,
+      fetch: () => new Response(new ReadableStream({ pull })),
+    });
+    await assert.rejects(nodeFetch(server.url, {}).then((response) => response.text()));
+    await server.stop(0);
+  });
+
   test("the request signal aborts when the client disconnects", async () => {
     const client = new AbortController();
     let aborted: Promise<unknown> | undefined;

@@ -1,7 +1,10 @@
-/** Listens with `node:http`, on Node and Deno, without TLS. */
+/** Listens with `node:http` and Hono's adapter, on Node and Deno, without TLS. */
 import { once } from "node:events";
 import { createServer, type IncomingMessage, ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
+import { setImmediate } from "node:timers/promises";
+import { getRequestListener, RequestError } from "@hono/node-server";
+import { RESPONSE_ALREADY_SENT } from "@hono/node-server/utils/response";
 import {
   type Connections,
   formatAuthority,
@@ -11,7 +14,6 @@ import {
   rejectInvalidRequest,
   type SocketHandler,
 } from "../../../core/ports/http-server.ts";
-import { plainResponse, sendResponse, toRequest } from "./messages.ts";
 import { ServedSockets } from "./web-socket.ts";
 
 /** The state of one request while it is being handled. */
@@ -46,8 +48,6 @@ export async function listen(options: ListenOptions): Promise<HttpListener> {
     const { incoming } = exchange;
     const { socket } = incoming;
     const disconnect = new AbortController();
-    // A query may run long before its first byte.
-    socket.setTimeout(0);
     busySockets.add(socket);
     outgoing.once("close", () => {
       busySockets.delete(socket);
@@ -55,21 +55,31 @@ export async function listen(options: ListenOptions): Promise<HttpListener> {
       // During shutdown, close the connection instead of keeping it alive.
       if (!server.listening) socket.destroySoon();
     });
-    const response = await runHandler(exchange, disconnect.signal);
-    if (exchange.run !== undefined) sockets.accept(incoming, exchange.run);
-    else await sendResponse(response, outgoing, { writeMs, signal: disconnect.signal });
-  }
-
-  async function runHandler(exchange: Exchange, signal: AbortSignal): Promise<Response> {
-    try {
-      const request = toRequest(exchange.incoming, { ...options, signal });
-      if (request instanceof Response) return request;
+    // A client that stops reading is disconnected, but not one that waits for a slow query.
+    outgoing.setTimeout(writeMs, () => socket.writableLength > 0 && socket.destroy());
+    const respond = async ({ url, method, headers, body }: Request) => {
+      const init = { method, headers, body, signal: disconnect.signal, duplex: "half" };
+      // The Request constructor would throw, because the Fetch standard forbids TRACE.
+      if (method === "TRACE") return new Response(null, { status: 405 });
+      // The adapter's own request is only an imitation, which cannot be copied.
+      const request = new Request(url, init);
+      const rejection = rejectInvalidRequest(request) ?? checkBody(request, options.maxBodyBytes);
+      if (rejection !== undefined) return rejection;
       exchanges.set(request, exchange);
-      return rejectInvalidRequest(request) ?? (await options.fetch(request, connections));
-    } catch (error) {
-      options.failed?.(error as Error);
-      return plainResponse(500, "internal error\n");
-    }
+      const response = await options.fetch(request, connections);
+      if (exchange.run === undefined) return toStreamed(response, incoming);
+      sockets.accept(incoming, exchange.run);
+      return RESPONSE_ALREADY_SENT;
+    };
+    await getRequestListener(respond, {
+      hostname: "localhost",
+      overrideGlobalObjects: false,
+      errorHandler: (error) => {
+        if (error instanceof RequestError) return toBadRequest(error);
+        options.failed?.(error as Error);
+        return new Response("internal error\n", { status: 500 });
+      },
+    })(incoming, outgoing);
   }
 
   server.on(
@@ -97,6 +107,35 @@ export async function listen(options: ListenOptions): Promise<HttpListener> {
       server.closeAllConnections();
     },
   };
+}
+
+function toBadRequest({ message }: Error): Response {
+  const reason = /host|Invalid URL/i.test(message) ? "malformed Host header" : message;
+  return new Response(`400 Bad Request: ${reason}\n`, { status: 400 });
+}
+
+function checkBody({ headers }: Request, maxBodyBytes: number): Response | undefined {
+  if ((headers.get("transfer-encoding") ?? "chunked").toLowerCase() !== "chunked")
+    return toBadRequest(new Error("unsupported transfer encoding"));
+  const isTooLarge = Number(headers.get("content-length")) > maxBodyBytes;
+  return isTooLarge ? new Response(null, { status: 413 }) : undefined;
+}
+
+function toStreamed(response: Response, { method, httpVersion }: IncomingMessage): Response {
+  const { status, body } = response;
+  if (body === null) return response;
+  const headers = new Headers(response.headers);
+  // Otherwise the adapter would send a body that fails early as a short but complete one.
+  if (!headers.has("content-length") && httpVersion === "1.1" && method !== "HEAD")
+    headers.set("transfer-encoding", "chunked");
+  // Writes to a fast client complete without returning to the event loop.
+  const yielding = new TransformStream({
+    async transform(piece, controller) {
+      controller.enqueue(piece);
+      await setImmediate();
+    },
+  });
+  return new Response(body.pipeThrough(yielding), { status, headers });
 }
 
 function createConnections(exchanges: WeakMap<Request, Exchange>): Connections {
