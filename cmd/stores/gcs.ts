@@ -15,6 +15,7 @@ import {
 import { prefixedStore } from "../../core/storage/store/objects/prefixed.ts";
 import type { Env } from "../platform/env.ts";
 import { fetchWithTransport } from "../platform/network.ts";
+import { readTextFile } from "../platform/text-file.ts";
 import { parseBucketAddress } from "./bucket-address.ts";
 import { createRemoteStoreDeps } from "./remote-deps.ts";
 import type { RemoteOpener, StoreTelemetry } from "./remote-opener.ts";
@@ -89,7 +90,7 @@ function withScheme(host: string): string {
  */
 async function findCredentials(env: Env): Promise<Readonly<Record<string, unknown>> | undefined> {
   const credentialsPath = env["GOOGLE_APPLICATION_CREDENTIALS"];
-  if (credentialsPath) return parseGoogleCredentials(await readFile(credentialsPath, "utf8"));
+  if (credentialsPath) return parseGoogleCredentials(await readTextFile(credentialsPath));
   const gcloudPath = join(homedir(), ".config/gcloud/application_default_credentials.json");
   const text = await readFile(gcloudPath, "utf8").catch(() => undefined);
   return text === undefined ? undefined : parseGoogleCredentials(text);
