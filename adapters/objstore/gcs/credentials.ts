@@ -1,6 +1,9 @@
 /**
  * Google access tokens from a service account key, a user's refresh token, workload identity
  * federation or the metadata server.
+ *
+ * google-auth-library is not used: with its copy in the edge worker, it would take the package past
+ * its limit of 150 MB. Its current version also needs Node 22.
  */
 
 import { toBase64 } from "../../../core/lib/bytes/binary-text.ts";

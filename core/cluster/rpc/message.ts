@@ -6,6 +6,9 @@
  *
  * As in proto3, zero values are omitted. Fields are written in number order. An absent nested
  * message decodes to undefined, so messages round-trip.
+ *
+ * protobufjs is not used. It cannot limit the nested messages of a request before it allocates
+ * them, and with times as bigint it decodes a stream of lines about half as fast.
  */
 
 import { ProtoReader, ProtoWriter } from "../../lib/bytes/proto.ts";
