@@ -34,8 +34,11 @@ const QUERY_BUNDLE_COMMAND = /^\.\/(query\/|tail\/|logcli\/|alerts\.|outliers\.)
 const SHARED_LIBRARIES = [
   "@aws-sdk/client-s3",
   "@aws-sdk/credential-providers",
+  "@grpc/grpc-js",
+  "@hono/node-server",
   "@modelcontextprotocol/server",
   "@modelcontextprotocol/server/stdio",
+  "openid-client",
   "zod",
   "@opentelemetry/api",
   "@opentelemetry/exporter-trace-otlp-http",
