@@ -157,8 +157,28 @@ test("a retention period that was inactive in Loki is not silently applied", { s
   assert.throws(() => render({ structuredConfig }), /compactor\.retention_enabled/);
 });
 
-test("the values in the Kubernetes guide give valid configurations", { skip }, async () => {
-  const examples = codeBlocks("docs/deploy/kubernetes.md").filter(({ info }) => info === "yaml");
+test("the EKS guide's values for Promtail name the chart's Service and token", { skip }, () => {
+  const read = (name: string) =>
+    parse(codeBlocks("docs/deploy/eks.md").find(({ file }) => file === name)!.text);
+  const objects = render(read("values.yaml"));
+  const { config, extraVolumes, extraVolumeMounts } = read("promtail-values.yaml");
+  const { metadata, spec } = objects.get("Service/lokits");
+  assert.equal(
+    new URL(config.clients[0].url).host,
+    `${metadata.name}.logs.svc:${spec.ports[0].port}`,
+  );
+  const { secretName, items } = extraVolumes[0].secret;
+  assert.ok(objects.get(`Secret/${secretName}`).data[items[0].key]);
+  assert.equal(
+    config.clients[0].bearer_token_file,
+    `${extraVolumeMounts[0].mountPath}/${items[0].path}`,
+  );
+});
+
+test("the values in the Kubernetes guides give valid configurations", { skip }, async () => {
+  const examples = ["docs/deploy/kubernetes.md", "docs/deploy/eks.md"]
+    .flatMap(codeBlocks)
+    .filter(({ info, file }) => info === "yaml" && file !== "promtail-values.yaml");
   assert.ok(examples.length >= 3);
   for (const { text } of examples) {
     const { warnings } = await load(renderConfig(parse(text)));

@@ -65,12 +65,15 @@ test("every command in the manual exists and takes the flags shown", async () =>
   for (const { page, text } of blocks.filter(({ info }) => info.startsWith("sh"))) {
     for (const [line] of text.replaceAll("\\\n", "").matchAll(LOKITS_ARGUMENTS)) {
       const [name = "", ...words] = splitShellWords(line);
+      if (name === "--version") continue;
       const end = words.findIndex((word) => SHELL_OPERATOR.test(word));
       const args = end < 0 ? words : words.slice(0, end);
       try {
         const command = await COMMANDS[name]!(args);
         const ownArgs = args.filter((word) => !isGoStyleFlag(word));
-        if (name === "serve") await loadConfig({ args, readFile: async () => "{}", env: {} });
+        // Besides its own flags, doctor takes those of the server.
+        if (name === "serve" || (name === "doctor" && /--(store|data-dir)/.test(line)))
+          await loadConfig({ args, readFile: async () => "{}", env: {} });
         else parseFlags(ownArgs, { args: command.args as ArgsDef });
         checked++;
       } catch (error) {

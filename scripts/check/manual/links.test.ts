@@ -1,6 +1,6 @@
 /** Checks that relative links and images in Markdown files have existing targets. */
 import assert from "node:assert/strict";
-import { existsSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { FENCE, markdownFiles, ROOT, readPage } from "./pages.ts";
@@ -55,5 +55,25 @@ test("the manual's index links every page", () => {
   assert.deepEqual(
     markdownFiles("docs").filter((page) => !listed.has(page)),
     ["docs/README.md"],
+  );
+});
+
+test("the pages that the program, the alerts and the chart name exist", () => {
+  const sources = ["docs/chart", "docs/examples", "cmd", "core", "adapters", "scripts/build"]
+    .flatMap((folder) =>
+      readdirSync(join(ROOT, folder), { recursive: true }).map((name) => `${folder}/${name}`),
+    )
+    .filter((path) => /\.(tsx?|mjs|yaml|json|tpl|txt|conf|service)$/.test(path));
+  const links = sources.flatMap((source) =>
+    Array.from(readPage(source).matchAll(/(?<![\w/])(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g)),
+  );
+  assert.ok(links.some(([link]) => link === "docs/runbook.md#lokitsdown"));
+  const broken = links.filter(
+    ([, page = "", anchor]) =>
+      !existsSync(join(ROOT, page)) || (anchor && !listAnchors(page).includes(anchor)),
+  );
+  assert.deepEqual(
+    broken.map(([link]) => link),
+    [],
   );
 });

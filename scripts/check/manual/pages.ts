@@ -3,12 +3,12 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 
 export const ROOT = resolve(import.meta.dirname, "../../..");
-/** Matches a fenced code block, and captures its info string and its content. */
-export const FENCE = /^ *```(.*)\n([\s\S]*?)^ *```$/gm;
+/** Matches a fenced code block, and captures its indentation, info string and content. */
+export const FENCE = /^( *)```(.*)\n([\s\S]*?)^ *```$/gm;
 
 export interface CodeBlock {
   readonly page: string;
-  /** What follows the opening fence, such as `sh` or `sh norun`. */
+  /** What follows the opening fence, such as `sh` or `sh exit=1`. */
   readonly info: string;
   readonly text: string;
   /** The file name, if the block starts with a comment such as `# lokits.yaml`. */
@@ -26,10 +26,8 @@ export function readPage(page: string): string {
 }
 
 export function codeBlocks(page: string): CodeBlock[] {
-  return Array.from(readPage(page).matchAll(FENCE), ([, info = "", text = ""]) => ({
-    page,
-    info,
-    text,
-    file: /^# (\S+\.ya?ml)\n/.exec(text)?.[1],
-  }));
+  return Array.from(readPage(page).matchAll(FENCE), ([, indent = "", info = "", content = ""]) => {
+    const text = content.replaceAll(new RegExp(`^${indent}`, "gm"), "");
+    return { page, info, text, file: /^# (\S+\.ya?ml)\n/.exec(text)?.[1] };
+  });
 }

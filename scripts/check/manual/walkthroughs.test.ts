@@ -1,97 +1,50 @@
-/**
- * Runs pages of the manual in bash, as a reader would. Only ports and paths are changed.
- * - An `sh` block is executed.
- * - A YAML block that starts with a file name is saved under that name.
- * - An `output` block is compared with what the previous `sh` block printed.
- */
+/** Runs the commands of every guide, and compares their output with what the page shows. */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { existsSync } from "node:fs";
-import { mkdir, writeFile } from "node:fs/promises";
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { text as readText } from "node:stream/consumers";
 import { test } from "node:test";
 import { MockDocker } from "../../../cmd/agent/testing/mock-docker.ts";
 import { skipIfMissing } from "../../../cmd/testing/external-programs.ts";
-import { inFolder, program } from "../../../cmd/testing/process.ts";
-import { TOOLS_DIR } from "../../integration/emulator.ts";
-import { freePort } from "../../integration/free-port.ts";
+import { inFolder } from "../../../cmd/testing/process.ts";
 import { WITHOUT_MINIO } from "../../integration/minio.ts";
-import { type CodeBlock, codeBlocks, ROOT } from "./pages.ts";
+import { codeBlocks, markdownFiles } from "./pages.ts";
+import { isRunnable, MINIO_DIR, type PageSetup, runPage } from "./run-page.ts";
 
-const MINIO = join(TOOLS_DIR, "minio/bin");
-/**
- * This is shorter than the test runner's timeout, so that the servers of a stuck script are still
- * killed.
- */
-const TIMEOUT_MS = 110_000;
+/** Writes shop.log, with three lines on each of three days: 40 and 20 days ago, and today. */
+const SHOP_LOG = `
+for days in 40 20 0; do
+  log() { echo "$(date -d "$days days ago - $1 seconds" +%FT%TZ) $2"; }
+  log 3 'INFO order received'
+  log 2 'ERROR declined card number 4111-1111'
+  log 1 'WARN connection refused'
+done > shop.log`;
+const SERVER = "lokits serve";
+const SHOP_SERVER = `${SHOP_LOG}\n${SERVER}\nlokits ingest --label app=shop shop.log`;
+/** The stop writes those lines to the store in lokits-data, as three chunks. */
+const SHOP_STORE = `${SHOP_SERVER}\nstop_server`;
+const KILL_SERVER = "kill -9 $last_server; wait $last_server || true; last_server=";
+const DEMO = `lokits demo --serve --listen 3100\nuntil grep -q 'The demo is at' server.log; do sleep 0.2; done`;
+const FILES = `${SHOP_LOG}
+mkdir -p /var/log/shop old
+cp shop.log app.log; cp shop.log /var/log/shop/; gzip < shop.log > build.log.gz
+echo '{"ts":"2027-01-05T09:14:01Z","level":"info","path":"/cart","status":200}
+{"ts":"2027-01-05T09:14:02Z","level":"error","path":"/checkout","status":502}' | tee old/a.json > access.json`;
 
-function toScript(blocks: readonly CodeBlock[]): string {
-  const steps = blocks.map(({ info, text, file }) => {
-    if (file !== undefined) return `cat > ${file} <<'END'\n${text}END\n`;
-    if (info === "output") return `diff - .stdout >&2 <<'END'\n${text}END\n`;
-    return info === "sh" ? `{\n${text}} > .stdout\n` : "";
-  });
-  return steps.join("");
-}
+/** Returns a script that writes loki.yaml, with the given index, and stores shop.log by it. */
+const lokiBucket = (index: string, schema: string) => `${SHOP_LOG}
+cat > loki.yaml <<END
+auth_enabled: false
+common: {path_prefix: loki, replication_factor: 1, ring: {kvstore: {store: inmemory}}, storage: {filesystem: {chunks_directory: loki/chunks, rules_directory: loki/rules}}}
+limits_config: {reject_old_samples: false, allow_structured_metadata: false}
+schema_config: {configs: [{from: 2020-01-01, store: ${index}, object_store: filesystem, schema: ${schema}, index: {prefix: index_, period: 24h}}]}
+END
+lokits serve -config.file=loki.yaml
+lokits ingest --label app=shop shop.log
+stop_server`;
 
-const scriptForPage = (name: string) => toScript(codeBlocks(`docs/${name}.md`));
-
-/**
- * Runs the steps as one bash script in a temporary folder, and asserts that it succeeds. A fake
- * Alertmanager replaces port 9093 and appends the alerts it receives to alerts.json.
- */
-function runWalkthrough(...steps: string[]): Promise<void> {
-  return inFolder(async (cwd) => {
-    const receiver = createServer(async (request, response) => {
-      await writeFile(join(cwd, "alerts.json"), await readText(request), { flag: "a" });
-      response.end();
-    });
-    await once(receiver.listen(0, "127.0.0.1"), "listening");
-    const address = `127.0.0.1:${await freePort()}`;
-    const script = steps
-      .join("\n")
-      .replaceAll("127.0.0.1:3100", address)
-      .replaceAll("127.0.0.1:9000", `127.0.0.1:${await freePort()}`)
-      .replaceAll("127.0.0.1:9093", `127.0.0.1:${(receiver.address() as AddressInfo).port}`)
-      .replaceAll(" /var/log", ` ${cwd}/var/log`);
-    await mkdir(join(cwd, "bin"));
-    await writeFile(join(cwd, "bin/lokits"), `#!/bin/sh\nexec '${program().join("' '")}' "$@"\n`, {
-      mode: 0o755,
-    });
-    const shell = spawn("bash", ["-exo", "pipefail", "-c", script], {
-      cwd,
-      detached: true,
-      timeout: TIMEOUT_MS,
-      stdio: ["ignore", "ignore", "pipe"],
-      env: {
-        PATH: `${cwd}/bin:${MINIO}:${process.env["PATH"]}`,
-        HOME: cwd,
-        LOKI_ADDR: `http://${address}`,
-        LOKITS_LISTEN: address,
-        MINIO_BROWSER: "off",
-        MINIO_UPDATE: "off",
-        AWS_EC2_METADATA_DISABLED: "true",
-      },
-    });
-    const log = readText(shell.stderr);
-    const [code] = await once(shell, "exit");
-    try {
-      process.kill(-shell.pid!, "SIGKILL");
-    } catch {
-      // The page left no background process.
-    }
-    receiver.close();
-    assert.equal(code, 0, await log);
-  });
-}
-
-/** Returns a shell command that polls the server until a query finds the line. */
-const waitForLine = (selector: string, line: string) =>
-  `until curl -sG $LOKI_ADDR/loki/api/v1/query_range --data-urlencode 'query=${selector}' | grep '"${line}"'; do sleep 0.3; done`;
+const waitFor = (command: string) => `until ${command}; do sleep 0.3; done`;
+const typePassword = (script: string) =>
+  script.replace("lokits hash-password", "echo long-secret | $&");
 
 const ERROR_RULE = JSON.stringify({
   name: "errors",
@@ -105,52 +58,186 @@ const ERROR_RULE = JSON.stringify({
   ],
 });
 
-test("getting started leads from a container's exception to a message in chat", () =>
-  inFolder(async (folder) => {
-    const docker = new MockDocker();
-    docker.start("shop");
-    docker.write("shop", "TypeError: no total\n    at place (shop.js:1:2)\n");
-    await runWalkthrough(
-      `export DOCKER_HOST=${await docker.listen(join(folder, "docker.sock"))}`,
-      scriptForPage("getting-started")
-        .replace(/(?<=webhook_url: ).*/, "http://127.0.0.1:9093")
-        .replace("lokits hash-password", "echo long-secret | $&"),
-      "curl -s -o /dev/null -w '%{http_code}' $LOKI_ADDR/loki/api/v1/labels | grep 401",
-      'api() { curl -fsS -u admin:long-secret "$LOKI_ADDR/loki/api/v1/$@"; }',
-      `api retention | grep '"period_seconds":2592000,.*"retention_size":1.*"waiting":\\[]'`,
-      `api rules/host -H 'Content-Type: application/yaml' -d '${ERROR_RULE}'`,
-      "until grep 'TypeError: no total' alerts.json; do sleep 1; done",
-    ).finally(() => docker.close());
-  }));
+interface Walkthrough extends PageSetup {
+  readonly skip?: string | false;
+  /** A container's name and what it has logged. `DOCKER_HOST` then names a mock of Docker. */
+  readonly container?: readonly [name: string, log: string];
+}
 
-test("the tour, backup, agent and sizing walkthroughs run as written", () =>
-  runWalkthrough(
-    scriptForPage("start/tour"),
-    scriptForPage("operate/backup"),
-    `lokits query '{app="hello"}' --store copy -o raw | grep -x 'it works'`,
-    "mkdir -p /var/log/shop",
-    "echo 'from a file' > /var/log/shop/a.log",
-    scriptForPage("send/sending-logs"),
-    waitForLine('{app="shop"}', "from a file"),
-    scriptForPage("deploy/sizing"),
-  ));
+/** What each page assumes. A page without an entry starts in an empty folder. */
+const WALKTHROUGHS: Readonly<Record<string, Walkthrough>> = {
+  "README.md": {
+    skip: skipIfMissing("script"),
+    container: ["payments", 'level=error msg="pay.example: timeout after 3s" order=A-1420\n'],
+    at: { "query level=error": waitFor("lokits query A-1420 --fail-on-empty") },
+  },
+  "docs/getting-started.md": {
+    container: ["shop", "TypeError: no total\n    at place (shop.js:1:2)\n"],
+    edit: (script) => typePassword(script).replace(/(?<=webhook_url: ).*/, "http://127.0.0.1:9093"),
+    after: `
+      curl -s -o /dev/null -w '%{http_code}' $LOKI_ADDR/loki/api/v1/labels | grep 401
+      api() { curl -fsS -u admin:long-secret "$LOKI_ADDR/loki/api/v1/$@"; }
+      api retention | grep '"period_seconds":2592000,.*"retention_size":1.*"waiting":\\[]'
+      api rules/host -H 'Content-Type: application/yaml' -d '${ERROR_RULE}'
+      ${waitFor("grep 'TypeError: no total' alerts.json")}`,
+  },
+  "docs/start/production.md": {
+    skip: !existsSync(join(MINIO_DIR, "mc")) && WITHOUT_MINIO,
+    after: waitFor("grep 'ERROR card declined' alerts.json"),
+  },
+  "docs/send/collecting.md": {
+    container: ["shop", "started\n"],
+    before: "mkdir -p journal /var/log/nginx; echo 'GET /' > /var/log/nginx/access.log",
+    edit: (script) => script.replaceAll("--collect journal", "--collect journal:$PWD/journal"),
+    after: waitFor(`lokits query '{job="files"}' --fail-on-empty`),
+  },
+  "docs/send/sending-logs.md": {
+    before: `${SERVER}\nmkdir -p /var/log/shop; echo 'from a file' > /var/log/shop/a.log`,
+    after: waitFor(`lokits query '{app="shop"}' -o raw | grep -x 'from a file'`),
+  },
+  "docs/send/agent.md": {
+    before: `${SERVER}\nmv server.log server.txt; echo 'level=info msg=paid' > shop.log`,
+    after: `lokits ingest -config.file=promtail.yaml -once\nlokits query '{job="shop", level="info"}' -c | grep -x 1`,
+  },
+  "docs/send/ingest.md": { before: `${FILES}\n${SERVER}` },
+  "docs/query/query.md": { before: `${FILES}\n${SHOP_STORE}\n${SERVER}` },
+  "docs/query/search.md": {
+    before: `${FILES}\n${SERVER}`,
+    edit: (script) => script.replace(/^lokits tail .*/m, "timeout 2 $& || [ $? = 124 ]"),
+  },
+  "docs/query/web-ui.md": { before: SHOP_SERVER },
+  "docs/query/incident.md": {
+    skip: skipIfMissing("script"),
+    at: {
+      "lokits alerts": waitFor("lokits alerts | grep 'firing.* 102 '"),
+      "lokits outliers": `first=$(date +%s -d $(lokits query 'app=payments level=error' --forward --limit 1 | cut -d' ' -f1))`,
+    },
+    edit: (script) =>
+      script.replace("--from 12:57 --to 13:09", "--from $((first - 97)) --to $((first + 623))"),
+  },
+  "docs/files/searching.md": { before: FILES },
+  "docs/files/log-formats.md": { before: `printf 'name\\nGr\\xf6\\xdfe\\n' > export.csv` },
+  "docs/files/gates.md": {
+    before: `printf '2027-01-05T09:14:0%s\\n' '0Z INFO status=200' '1Z ERROR expected failure' | tee passed.log > failed.log
+      echo '2027-01-05T09:14:02Z ERROR migration 42 failed: column exists' >> failed.log`,
+  },
+  "docs/files/summary.md": {
+    before: `printf '# shop [shop.test]\\n./cart_test.go:4:47: undefined: missing_name\\nFAIL\\tshop [build failed]\\nFAIL\\n' > build.log`,
+  },
+  "docs/alert/alerting.md": {
+    after: "curl -s $LOKI_ADDR/loki/api/v1/rules | grep Timeouts",
+  },
+  "docs/alert/notifications.md": {
+    before: "lokits serve -ruler.webhook-url=http://127.0.0.1:9093",
+    after: waitFor("grep LokitsTest alerts.json"),
+  },
+  "docs/alert/rule-tools.md": {
+    skip: skipIfMissing("promtool"),
+    before: `${SHOP_SERVER}\ncat > shop.yaml <<'END'\n${codeBlocks("docs/alert/alerting.md")[0]!.text}END`,
+  },
+  "docs/deploy/sizing.md": { before: `${FILES}\n${SHOP_SERVER}` },
+  "docs/deploy/object-storage.md": {
+    before: "mkdir -p /var/lib buckets/logs buckets/new-logs",
+    at: {
+      "compact migrate": `stop_server; rm -r lokits-data\n${SHOP_STORE}\nmv lokits-data /var/lib/lokits`,
+    },
+  },
+  "docs/deploy/cluster.md": {
+    before: "mkdir -p buckets/logs; export LOKITS_INGESTER_MIN_READY_DURATION=0s",
+    // A reader takes longer to type the command than gossip takes to spread.
+    at: {
+      "lokits ring": waitFor(
+        "[ $(curl -s -H 'Accept: application/json' $LOKI_ADDR/ring | grep -o ACTIVE | wc -l) = 3 ]",
+      ),
+    },
+  },
+  "docs/secure/authentication.md": { before: "PASSWORD=long-secret", edit: typePassword },
+  "docs/migrate/trial.md": {
+    before: lokiBucket("tsdb", "v13"),
+    after: `lokits query '{app="shop"}' --since 25d --addr http://127.0.0.1:3200 -c | grep -x 6`,
+  },
+  "docs/migrate/migration.md": { before: lokiBucket("tsdb", "v13") },
+  "docs/migrate/older-indexes.md": { before: lokiBucket("boltdb-shipper", "v12") },
+  "docs/operate/retention.md": {
+    before: SHOP_STORE,
+    at: {
+      "--dry-run": "lokits compact --data-dir lokits-data --retention 30d --confirm",
+      "--since 24h -o raw": `lokits query '{app="shop"}' --store lokits-data/chunks -c | grep -x 6`,
+      "delete cancel": `id=$(lokits delete list | sed -n 's/Request ID: //p')`,
+    },
+    edit: (script) => script.replace(/(?<=--request-id )\w+/, "$id"),
+  },
+  "docs/operate/backup.md": {
+    before: `${SERVER}\necho 'it works' | lokits ingest --label app=hello`,
+    at: { "--to restored": "stop_server" },
+  },
+  "docs/operate/upgrading.md": { before: SHOP_STORE },
+  "docs/operate/monitoring.md": {
+    skip: skipIfMissing("promtool"),
+    before: `${SERVER}\ncp "$ROOT/docs/chart/monitoring/rules.yaml" .`,
+  },
+  "docs/operate/compaction.md": {
+    before: SHOP_STORE,
+    at: {
+      "--join-after":
+        "sed s/Z/.5Z/ shop.log > more.log; mv more.log shop.log\nlokits serve\nlokits ingest --label app=shop shop.log\nstop_server",
+    },
+  },
+  "docs/operate/troubleshooting.md": { before: SHOP_SERVER },
+  "docs/operate/doctor.md": { before: `${SHOP_STORE}\n${SERVER}` },
+  "docs/operate/repair.md": {
+    before: SHOP_STORE,
+    at: { "compact rebuild": "rm -r lokits-data/chunks/index" },
+    after: `lokits query '{app="shop"}' --store lokits-data/chunks -c | grep -x 9`,
+  },
+  "docs/operate/incomplete-results.md": {
+    before: `${SHOP_STORE}\nrm "$(ls lokits-data/chunks/fake/*/* | while read file; do echo "$(basename $file | base64 -d) $file"; done | sort | tail -1 | cut -d' ' -f2)"\n${SERVER}`,
+  },
+  "docs/operate/safety-checks.md": {
+    before: `${SHOP_STORE}\nmv lokits-data/chunks unmounted\n${SERVER}`,
+    at: {
+      "-o raw": `lokits ingest --label app=shop shop.log\n${KILL_SERVER}\ntruncate -s 10 lokits-data/wal/0*[0-9]\n${SERVER}`,
+    },
+    after: `lokits query '{app="shop"}'`,
+  },
+  "docs/tune/cost.md": { before: DEMO },
+  "docs/tune/slow-queries.md": {
+    before: `${DEMO}\n${waitFor(`lokits query 'sum(count_over_time({app="web"}[5m]))' --explain --analyze | grep -E 'index: [0-9]{4} lines'`)}`,
+  },
+  "docs/tune/index-segments.md": {
+    before: `${SHOP_STORE}\nrm -r lokits-data/chunks/lokits; mkdir buckets; mv lokits-data/chunks buckets/logs`,
+  },
+  "docs/reference/commands.md": {
+    before: SHOP_SERVER,
+    at: { "wal-replay": KILL_SERVER },
+    after: `lokits query '{app="shop"}' --store recovered -c | grep -x 9`,
+  },
+  "docs/reference/logql-recipes.md": { before: "echo 'GET /cart 200 0.120' > access.log" },
+};
 
-test(
-  "a server on MinIO with retention, authentication, an alert and a restored backup",
-  { skip: !existsSync(join(MINIO, "mc")) && WITHOUT_MINIO },
-  () =>
-    runWalkthrough(
-      scriptForPage("start/production"),
-      "until grep 'ERROR card declined' alerts.json; do sleep 1; done",
-    ),
-);
+/** The pages for developers have the commands that build and test the project. */
+const pages = ["README.md", ...markdownFiles("docs")]
+  .filter((page) => !/^docs\/(design\/|CONTRIBUTING)/.test(page))
+  .filter((page) => codeBlocks(page).some(isRunnable));
 
-test("the alerting walkthrough runs as written", () =>
-  runWalkthrough(scriptForPage("alert/alerting"), "grep Timeouts .stdout"));
+test("each entry of the table belongs to a page with commands", () => {
+  assert.deepEqual(
+    Object.keys(WALKTHROUGHS).filter((page) => !pages.includes(page)),
+    [],
+  );
+});
 
-test("the monitoring walkthrough runs as written", { skip: skipIfMissing("promtool") }, () =>
-  runWalkthrough(
-    `cp '${ROOT}/docs/chart/monitoring/rules.yaml' .`,
-    scriptForPage("operate/monitoring"),
-  ),
-);
+for (const page of pages) {
+  const { skip = false, container, ...setup } = WALKTHROUGHS[page] ?? {};
+  test(`the commands of ${page} run as written`, { skip }, () =>
+    inFolder(async (folder) => {
+      if (container === undefined) return await runPage(page, setup);
+      const docker = new MockDocker();
+      docker.start(container[0]);
+      docker.write(...container);
+      const host = await docker.listen(join(folder, "docker.sock"));
+      const before = `export DOCKER_HOST=${host}\n${setup.before ?? ""}`;
+      await runPage(page, { ...setup, before }).finally(() => docker.close());
+    }),
+  );
+}
