@@ -363,6 +363,8 @@ const POSTGRES_LEVELS: ReadonlyMap<string, string> = new Map(
       "FATAL FATALE FATALT ВАЖНО ФАТАЛЬНО 致命错误 致命錯誤 치명적오류 PANIC PANIK PANICO ПАНИКА ПАНІКА 灾难性错误 嚴重錯誤 손상",
   }).flatMap(([level, names]) => names.split(" ").map((name) => [name, level] as const)),
 );
+const JAVA_SEVERE = "SCHWERWIEGEND|GRAVE|ALLVARLIG|重大|严重|嚴重|심각";
+const JAVA_WARNING = "WARNUNG|AVERTISSEMENT|ADVERTENCIA|ADVERTÊNCIA|AVVERTENZA|VARNING|警告|경고";
 const byLetter = (code: string) => LEVEL_BY_LETTER[code];
 /** A syslog priority is the facility times 8, plus the severity. */
 const byPriority = (code: string) => LEVEL_BY_SYSLOG_SEVERITY[Number(code) % 8];
@@ -511,6 +513,14 @@ export const LEVEL_FORMATS: readonly LevelFormat[] = [
     ),
     level: (code) => POSTGRES_LEVELS.get(code),
     sample: ["2024-05-14 09:30:07.123 UTC [27] a@b LOG:  statement: SELECT error", "info"],
+  },
+  {
+    name: "java.util.logging in the system's language, also in Tomcat's format",
+    pattern: new RegExp(
+      String.raw`^(?:\d\d-\S{3,6}-\d{4} [\d:.]{12} )?(${JAVA_SEVERE}|${JAVA_WARNING})(?:: | \[)`,
+    ),
+    level: (code) => (JAVA_SEVERE.split("|").includes(code) ? "error" : "warn"),
+    sample: ["14-May-2024 09:30:07.123 GRAVE [main] a.B.start no info", "error"],
   },
   {
     name: "Redis, Valkey",

@@ -48,7 +48,8 @@ const CRASH =
   /^(?:Exception in thread |Unhandled [Ee]xception[.:]|panic: |fatal error: |thread '|#<Thread:|\S+:\d+:in [`'][^']*': |(?:\S+\.[cm]?[jt]s|node:\S+|\[eval\]|<anonymous_script>|undefined):\d+$)/;
 /** The JVM and .NET announce an uncaught exception, so one that starts a line was logged. */
 const LOGGED_EXCEPTION = /^(?:[\w$]+\.)+[\w$]*(?:Error|Exception|Throwable)\b/;
-const FAILURE_WORD = /error|exception|\bfail/i;
+/** A header that ends in its separator has its message, whatever that says, on the next lines. */
+const FAILURE_WORD = /error|exception|\bfail| :$/i;
 /** Drivers quote a database's message, which starts with its severity. */
 const DATABASE_ERROR = /^(?:ERROR|FATAL): {1,2}\S/;
 /** Indented text, or data such as a response body. */
