@@ -1,14 +1,16 @@
 /**
  * Tests the archive, the Debian package and the container files by installing each in an empty
- * directory. Run it with `npm run test:packages`.
+ * directory, and the image in a Docker engine. Run it with `npm run test:packages`.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { startPrivateHost, WITHOUT_PRIVATE_HOST } from "../../../cmd/agent/testing/private-host.ts";
 import { VERSION } from "../../../cmd/platform/version.ts";
-import { skipIfMissing } from "../../../cmd/testing/external-programs.ts";
+import { eventually, skipIfMissing } from "../../../cmd/testing/external-programs.ts";
+import { TOOLS_DIR } from "../../integration/emulator.ts";
 import { HOST } from "./executable.ts";
 import { runTool, StagingDir } from "./files.ts";
 import { asNobody, createDataFolder, listFiles, runSmokeTest, WITHOUT_ROOT } from "./smoke-test.ts";
@@ -23,6 +25,7 @@ before(() => {
       "archive",
       "deb",
       "container",
+      ...(WITHOUT_PRIVATE_HOST ? [] : ["image", `--debs=${join(TOOLS_DIR, "image-debs")}`]),
       "--out",
       out.path,
     ]);
@@ -138,3 +141,38 @@ test("the Dockerfile's commands pass the smoke test with only the image's files"
     imageFiles,
   );
 });
+
+test("on a private host: the image stores a push in its volume, and a new container finds it", {
+  skip: skip || WITHOUT_PRIVATE_HOST,
+}, async () => {
+  using stage = new StagingDir();
+  await using host = await startPrivateHost(stage.path);
+  const { docker } = host;
+  await docker("load", "--input", convertForDocker(stage, "lokits:test"));
+  stage.write("shared/shop.log", "it works\n");
+  const volumes = ["--volume=logs:/lokits-data", `--volume=${stage.path}/shared:/shared:ro`];
+  const withContainer = async (name: string, ...command: string[]) => {
+    await docker("run", "--detach", `--name=${name}`, "--network=none", ...volumes, "lokits:test");
+    await eventually(() => docker("exec", name, "lokits", "serve", "-health"), 600);
+    const output = await docker("exec", name, "lokits", ...command);
+    await docker("stop", "--time=120", name);
+    assert.equal(await docker("inspect", "--format={{.State.ExitCode}}", name), "0");
+    return output;
+  };
+  await withContainer("first", "ingest", "/shared/shop.log", "--label", "app=shop");
+  assert.equal(await withContainer("second", "query", '{app="shop"}', "-o", "raw"), "it works");
+});
+
+/** Docker 20.10 loads an OCI archive only with a manifest in its own format. Returns the new path. */
+function convertForDocker(stage: StagingDir, tag: string): string {
+  const folder = createDataFolder(stage, "layout");
+  runTool(["tar", "-xf", join(out.path, `lokits-${VERSION}.oci.tar`)], folder);
+  const read = (name: string) => JSON.parse(readFileSync(join(folder, name), "utf8"));
+  const toPath = ({ digest }: { digest: string }) => `blobs/${digest.replace(":", "/")}`;
+  const index = read(toPath(read("index.json").manifests[0]));
+  const { config, layers } = read(toPath(index.manifests[0]));
+  const manifest = [{ Config: toPath(config), RepoTags: [tag], Layers: layers.map(toPath) }];
+  writeFileSync(join(folder, "manifest.json"), JSON.stringify(manifest));
+  runTool(["tar", "-cf", "../lokits.tar", "."], folder);
+  return join(stage.path, "lokits.tar");
+}
