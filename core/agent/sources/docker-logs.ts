@@ -36,7 +36,9 @@ const MIN_PART_BYTES = 1 << 10;
 const MAX_TIMESTAMP_BYTES = 36;
 /** A part of 16 KiB may be longer in a response, where invalid bytes have become U+FFFD. */
 const MAX_PLAIN_PART_BYTES = 4 * PART_BYTES;
-const TIMESTAMP = /\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{9}(?:Z|[+-]\d\d:\d\d) /g;
+const TIMESTAMP = /\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{9})?(?:Z|[+-]\d\d:\d\d) /g;
+/** The `m` that ends a colour code is no word. */
+const ENDS_IN_WORD = /[^\0-/:-@[-`{-\x7f](?<!\x1b\[[\d;]*m)$/;
 /** Longer lines are split. */
 const MAX_LINE_BYTES = 4 << 20;
 
@@ -119,13 +121,21 @@ export class DockerLogs {
 
   /**
    * Returns the offset of the second part of a terminal's line, or 0. A time that the program itself
-   * wrote is earlier than that of the line, or else differs from it.
+   * wrote is earlier than that of the line, or else differs from it. Podman 4 gives whole seconds,
+   * which the program's time can equal, so they count only where they interrupt a word.
    */
   #findNextPart(line: Uint8Array): number {
     const [first, ...others] = LATIN1.decode(line).matchAll(TIMESTAMP);
     if (first === undefined) return 0;
     const isOfEngine = (text: string) => text === first[0] || (this.#isPodman && text > first[0]);
-    return others.find(([text]) => isOfEngine(text))?.index ?? 0;
+    const isPrecise = first[1] !== undefined;
+    const next = others.find(
+      ({ 0: text, 1: fraction, index, input }) =>
+        (fraction !== undefined) === isPrecise &&
+        (isPrecise || ENDS_IN_WORD.test(input.slice(Math.max(0, index - 16), index))) &&
+        isOfEngine(text),
+    );
+    return next?.index ?? 0;
   }
 
   *#appendPart(stream: DockerLine["stream"], part: Uint8Array): Generator<DockerLine> {

@@ -118,6 +118,16 @@ test("DockerLogs joins the parts of long lines, in frames and from a terminal", 
   assert.throws(() => lines(`${frame(1, "a\n")}no frame at all`), /not a valid Docker log frame/);
 });
 
+test("DockerLogs joins a line from Podman 4, whose times have whole seconds", () => {
+  const time = "1970-01-01T00:00:05Z ";
+  const parts = [`${time}ts=${time}\x1b[1m${time}a`, "b", "c"];
+  const response = `${parts.map((part) => time + part).join("")}\r\n`;
+  assert.deepEqual(
+    decodeInChunks(() => new DockerLogs({ isPodman: true }), response),
+    [{ stream: "stdout", time: 5_000_000_000n, text: parts.join("") }],
+  );
+});
+
 test("DockerLogs joins the writes of a line from Podman, which have times of their own", () => {
   const [first, second, earlier] = [5, 6, 4].map((ns) => `1970-01-01T00:00:00.00000000${ns}Z `);
   const parts = [`${first}at ${earlier}... `, `${second}done\n`];
