@@ -21,8 +21,3 @@ export function sum(values: readonly number[]): number {
 export function mean(values: readonly number[]): number {
   return sum(values) / values.length;
 }
-
-export function formatPercentiles(times: readonly number[]): string {
-  const formatQuantile = (fraction: number) => `${quantile(times, fraction).toFixed(0)} ms`;
-  return `p50 ${formatQuantile(0.5)}, p99 ${formatQuantile(0.99)}, max ${formatQuantile(1)}`;
-}

@@ -45,6 +45,6 @@ export async function* readMarkBatches(
 }
 
 /** Returns how many chunks to look up in the index at a time. */
-export function maxChunksPerBatch(deps: MemoryDeps): number {
+function maxChunksPerBatch(deps: MemoryDeps): number {
   return Math.ceil(limitToShare(MAX_BATCH_BYTES, BATCH_MEMORY_SHARE, deps) / BYTES_PER_CHUNK);
 }
