@@ -60,14 +60,11 @@ ingester:
   lifecycler:
     # One failed replica must not keep a restarted one out of the Service.
     readiness_check_ring_health: false
-  {{- /* Values may pin the image of 0.4.0, which would reject these keys. */}}
-  {{- if not (hasPrefix "0.4." (toString .Values.image.tag)) }}
     membership: {{ .Values.mode }}
   {{- if eq .Values.mode "cluster" }}
   # The grace period, less the shutdown delay and the time to leave the ring. A single pod gives up
   # sooner, because it returns to its volume and nothing serves meanwhile.
   shutdown_flush_timeout: 285s
-  {{- end }}
   {{- end }}
 ruler:
   enable_sharding: true
