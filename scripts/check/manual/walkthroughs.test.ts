@@ -191,7 +191,14 @@ const WALKTHROUGHS: Readonly<Record<string, Walkthrough>> = {
     after: `lokits query '{app="shop"}' --store lokits-data/chunks -c | grep -x 9`,
   },
   "docs/operate/incomplete-results.md": {
-    before: `${SHOP_STORE}\nrm "$(ls lokits-data/chunks/fake/*/* | while read file; do echo "$(basename $file | base64 -d) $file"; done | sort | tail -1 | cut -d' ' -f2)"\n${SERVER}`,
+    before: `${SHOP_STORE}
+lokits compact backup --data-dir lokits-data --to copy
+cd lokits-data/chunks
+newest=$(for file in fake/*/*; do echo "$(dirname $file)/$(basename $file | base64 -d) $file"; done | sort | tail -1)
+rm "\${newest#* }"; cd ../..
+${SERVER}`,
+    at: { "accept-loss": `rm "lokits-data/chunks/$file"` },
+    edit: (script) => script.replace(/^key=.*/m, `key=$(echo $newest | cut -d' ' -f1)`),
   },
   "docs/operate/safety-checks.md": {
     before: `${SHOP_STORE}\nmv lokits-data/chunks unmounted\n${SERVER}`,
@@ -200,6 +207,7 @@ const WALKTHROUGHS: Readonly<Record<string, Walkthrough>> = {
     },
     after: `lokits query '{app="shop"}'`,
   },
+  "docs/tune/cache.md": { before: SHOP_SERVER },
   "docs/tune/cost.md": { before: DEMO },
   "docs/tune/slow-queries.md": {
     before: `${DEMO}\n${waitFor(`lokits query 'sum(count_over_time({app="web"}[5m]))' --explain --analyze | grep -E 'index: [0-9]{4} lines'`)}`,
