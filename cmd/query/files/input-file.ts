@@ -137,7 +137,11 @@ export class InputFile implements FileStream {
 
   /** The reader options for lines that are appended later. */
   get followOptions(): ReaderOptions {
-    return { ...this.#options.readerOptions, timestamperState: this.#timestamperState };
+    return {
+      ...this.#options.readerOptions,
+      isLaterPart: true,
+      timestamperState: this.#timestamperState,
+    };
   }
 
   get bytes(): number {
@@ -218,7 +222,7 @@ export class InputFile implements FileStream {
   async tail(): Promise<InputFile | undefined> {
     if (this.#lastBytes === undefined) return undefined;
     const records = this.#timestamperState?.labels?.records;
-    const readerOptions = { ...this.#options.readerOptions, records };
+    const readerOptions = { ...this.#options.readerOptions, isLaterPart: true, records };
     const options = { ...this.#options, readerOptions, onReadError: () => {}, onNote: () => {} };
     return await InputFile.open(createMemoryFile(this.#file, this.#lastBytes), options);
   }

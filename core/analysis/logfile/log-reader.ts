@@ -51,6 +51,8 @@ export interface ReaderOptions extends Omit<TimestampOptions, "referenceSeconds"
   readonly joinsJson?: boolean | undefined;
   /** Reads an export line by line, like any other text. */
   readonly isPlain?: boolean | undefined;
+  /** Set for a later part of a file whose start was accepted as text. */
+  readonly isLaterPart?: boolean;
   /** The format of a part of a log that lacks the header. */
   readonly records?: RecordFormat | undefined;
   /** The timestamp state from an earlier read of the same log. */
@@ -129,11 +131,17 @@ export class LogReader {
     }
   }
 
-  async #inspectFirstBatch({ joinsJson, isPlain, records }: ReaderOptions): Promise<void> {
+  async #inspectFirstBatch({
+    joinsJson,
+    isPlain,
+    isLaterPart,
+    records,
+  }: ReaderOptions): Promise<void> {
     const batch = await this.#splitter.next();
     this.#firstBatch = batch;
     if (batch === undefined) return;
-    if (!isPlain && !batch.includes(NEWLINE) && batch.subarray(0, -1).includes(RETURN))
+    const checksText = !isPlain && !isLaterPart;
+    if (checksText && !batch.includes(NEWLINE) && batch.subarray(0, -1).includes(RETURN))
       throw new BadRequest(
         "its lines end in CR alone; convert them with tr '\\r' '\\n', or read it as one line with --plain",
       );
@@ -150,7 +158,7 @@ export class LogReader {
     }
     this.isBinary = batch.subarray(0, BINARY_CHECK_BYTES).includes(0);
     this.hasInvalidUtf8 = !this.isBinary && !isUtf8(batch);
-    if (this.isBinary && !isPlain && !this.timestamper.hasFoundTimestamp)
+    if (this.isBinary && checksText && !this.timestamper.hasFoundTimestamp)
       throw new BinaryFile(
         "it is not UTF-8 text; name its encoding, as in --encoding utf-16le, or read its bytes with --plain",
       );
