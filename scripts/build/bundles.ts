@@ -9,7 +9,6 @@ import { buildUi } from "../../cmd/ui/build.ts";
 
 const cmdDir = resolve(import.meta.dirname, "../../cmd");
 const PROGRAM = join(cmdDir, "lokits.ts");
-const RE2JS_PATH = Bun.resolveSync("re2js", cmdDir);
 /** Build options for Bun. Precompiled bytecode halves the start-up time. */
 const BUN_BUILD_OPTIONS = { target: "bun", format: "cjs", bytecode: true } as const;
 
@@ -39,6 +38,7 @@ const SHARED_LIBRARIES = [
   "@modelcontextprotocol/server",
   "@modelcontextprotocol/server/stdio",
   "openid-client",
+  "re2js",
   "zod",
   "@opentelemetry/api",
   "@opentelemetry/exporter-trace-otlp-http",
@@ -59,6 +59,22 @@ const LOAD_SHARED_LIBRARIES: BunPlugin = {
     builder.onResolve({ filter: /^\.\/portable\// }, ({ path }) => ({ path, external: true }));
   },
 };
+
+/** re2js only supplies Unicode classes. `root` leads from the bundle to the folder of all bundles. */
+function loadRe2jsLazily(root: string): BunPlugin {
+  const file = `${root}/portable/${toSharedFile("re2js")}`;
+  return {
+    name: "re2js",
+    setup(builder) {
+      builder.onResolve({ filter: /^re2js$/ }, ({ path }) => ({ path, namespace: "lazy" }));
+      builder.onLoad({ filter: /^re2js$/, namespace: "lazy" }, () => ({
+        contents: `export const RE2JS = { compile: (pattern) => require("${file}").library.RE2JS.compile(pattern) };`,
+        loader: "js",
+      }));
+      builder.onResolve({ filter: /shared-re2js\.js$/ }, ({ path }) => ({ path, external: true }));
+    },
+  };
+}
 
 /** Replaces `command-catalog.ts` with the descriptions themselves. */
 const COMMAND_CATALOG: BunPlugin = {
@@ -91,7 +107,7 @@ export async function writeProgramBundle(outdir: string): Promise<void> {
   await build({
     ...options,
     entrypoints: [PROGRAM],
-    plugins: [LOAD_SHARED_LIBRARIES],
+    plugins: [loadRe2jsLazily("."), LOAD_SHARED_LIBRARIES],
     bytecodeDepth: 1,
   });
   const threads = [join(cmdDir, "thread.ts"), join(cmdDir, "background-thread.ts")];
@@ -115,14 +131,6 @@ export async function writeQueryBundle(outdir: string): Promise<void> {
           : NOT_IN_QUERY_BUNDLE.includes(path);
         return kind === "dynamic-import" && isUnused ? { path, external: true } : undefined;
       });
-      // Load re2js lazily, since it only supplies Unicode classes.
-      builder.onResolve({ filter: /^re2js$/ }, ({ path, kind }) =>
-        kind === "import-statement" ? { path, namespace: "lazy" } : undefined,
-      );
-      builder.onLoad({ filter: /^re2js$/, namespace: "lazy" }, () => ({
-        contents: `export const RE2JS = { compile: (pattern) => require(${JSON.stringify(RE2JS_PATH)}).RE2JS.compile(pattern) };`,
-        loader: "js",
-      }));
       // Load the Ohm parser library lazily. Importing it builds its internal grammars, and a plain
       // text search does not need it.
       builder.onLoad({ filter: /ohm-js[\\/]index\.mjs$/ }, () => ({
@@ -136,7 +144,7 @@ export async function writeQueryBundle(outdir: string): Promise<void> {
     ...BUN_BUILD_OPTIONS,
     entrypoints: [PROGRAM],
     outdir,
-    plugins: [plugin],
+    plugins: [loadRe2jsLazily(".."), plugin],
     metafile: true,
   });
   const sources = Object.keys(metafile!.inputs)
