@@ -97,9 +97,9 @@ test("input without recognisable records is reported", async () => {
     JSON.stringify([EVENT, EVENT]),
     JSON.stringify(["started", EVENT], undefined, 4),
     "<Events><Event/></Events>",
-    "PAR1\0\0\x01",
   ])
     assert.notEqual((await read(text)).reader.unknownFormat, undefined, text);
+  await assert.rejects(read("PAR1\0\0\x01"), /not UTF-8 text.*--plain/);
   const { reader } = await read(`{"events":[${EVENT}]}\n{"events":[],"late":[${EVENT}]}`);
   assert.match(reader.listWarnings().join(), /records under "late" were not read/);
 });
