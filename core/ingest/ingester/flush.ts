@@ -334,7 +334,8 @@ export class Flusher {
     const chunks = candidates
       .map((chunk) => ({ chunk, reason: flushReason(this.#deps, chunk, force) }))
       .filter(({ reason }) => reason !== undefined);
-    logger.log("info", "flushing stream", {
+    // A forced flush takes every stream, and these lines would bury its progress.
+    logger.log(force ? "debug" : "info", "flushing stream", {
       user: tenant,
       fp: stream.fingerprint.toString(16).padStart(16, "0"),
       immediate: force,
