@@ -21,6 +21,7 @@ const SUITES: Readonly<Record<string, () => Promise<readonly Scenario[]>>> = {
   rollout: async () => (await import("../stress/rollout.ts")).ROLLOUT_SCENARIOS,
   takeover: async () => [(await import("../stress/takeover.ts")).scenario],
   files: async () => [(await import("../bench/files.ts")).scenario],
+  commands: async () => [(await import("../bench/commands.ts")).scenario],
 };
 
 const USAGE = `Usage: npm run scenario -- SUITE [SCENARIO... | all] [flags]
