@@ -11,6 +11,7 @@ import type { Tenant } from "../../model/tenant.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { NOOP_METER } from "../../ports/meter.ts";
 import { SimClock, settle } from "../../sim/clock.ts";
+import { MemberClock } from "../../sim/member-clock.ts";
 import { ActiveDeletes } from "./active-deletes.ts";
 
 const [TENANT, DISABLED_TENANT] = ["a", "off"] as [Tenant, Tenant];
@@ -32,6 +33,7 @@ function createRequest(tenant: Tenant, overrides: Partial<DeleteRequest> = {}): 
 /** Creates the cache over a fake request store, which a test controls through `store`. */
 function setUp() {
   const clock = new SimClock();
+  const ownClock = new MemberClock(clock);
   const store = {
     requests: [] as DeleteRequest[],
     unreadable: [] as UnreadableDeleteRequest[],
@@ -52,8 +54,8 @@ function setUp() {
     },
     listUnreadable: () => store.unreadable,
   };
-  const deps = { requests, limits, clock, logger: NOOP_LOGGER, meter: NOOP_METER };
-  return { store, clock, active: new ActiveDeletes({ ...deps, search: portableSearch }) };
+  const deps = { requests, limits, clock: ownClock, logger: NOOP_LOGGER, meter: NOOP_METER };
+  return { store, clock, ownClock, active: new ActiveDeletes({ ...deps, search: portableSearch }) };
 }
 
 test("getFilter() is undefined for tenants without requests, and for those that may not delete", async () => {
@@ -121,6 +123,19 @@ test("changed(): the next query waits for a list that was read after the change"
   assert.equal((await active.listActive(TENANT)).length, 2);
   store.requests = [];
   active.changed();
+  assert.equal(await active.getFilter(TENANT), undefined);
+});
+
+test("a jump of the clock does not shorten the hour in which a processed request filters", async () => {
+  const { store, clock, ownClock, active } = setUp();
+  const counts = { linesMatched: 0, linesRemoved: 0, chunksRemoved: 0, chunksRewritten: 0 };
+  const receipt = { processedMs: clock.nowMs(), ...counts };
+  store.requests = [createRequest(TENANT, { status: "processed", receipt })];
+  await active.getFilter(TENANT);
+  ownClock.skewMs = 1e12;
+  await clock.advance(50 * 60_000);
+  assert.ok((await active.getFilter(TENANT)) !== undefined);
+  await clock.advance(11 * 60_000);
   assert.equal(await active.getFilter(TENANT), undefined);
 });
 

@@ -16,6 +16,7 @@ import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import { DeleteFilter } from "./filter.ts";
 import type { DeleteFilters } from "./filtered-source.ts";
+import { requestKey } from "./request.ts";
 
 export interface ActiveDeletesDeps {
   /** The store of requests. `listUnreadable` lists those that could not be decoded. */
@@ -49,6 +50,8 @@ interface TenantFilter {
 export class ActiveDeletes implements DeleteFilters {
   readonly #deps: ActiveDeletesDeps;
   #byTenant = new Map<Tenant, TenantFilter>();
+  /** By the monotonic clock, because a jump of the wall clock makes no stale index fresh. */
+  #activeUntil = new Map<string, number>();
   #generations = new Map<Tenant, string>();
   #pending: readonly DeleteRequest[] = [];
   #unreadable: readonly UnreadableDeleteRequest[] = [];
@@ -94,13 +97,7 @@ export class ActiveDeletes implements DeleteFilters {
   }
 
   /** Whether queries must hide the lines of a request. */
-  readonly isActive = ({ status, receipt }: DeleteRequest): boolean => {
-    const { clock, retainMs = 0 } = this.#deps;
-    return (
-      status === "received" ||
-      clock.nowMs() - (receipt?.processedMs ?? 0) < FILTER_AFTER_PROCESSED_MS + retainMs
-    );
-  };
+  readonly isActive = (request: DeleteRequest): boolean => this.#measureActiveMs(request) > 0;
 
   /**
    * Returns a digest of the tenants' requests, or "" if they have none. Processes that have loaded
@@ -172,7 +169,24 @@ export class ActiveDeletes implements DeleteFilters {
     }
   }
 
+  /** Returns how much longer a request must filter, at least. */
+  #measureActiveMs(request: DeleteRequest): number {
+    const { clock, retainMs = 0 } = this.#deps;
+    const { status, receipt } = request;
+    const windowMs = FILTER_AFTER_PROCESSED_MS + retainMs;
+    if (status === "received") return windowMs;
+    const byWallClock = (receipt?.processedMs ?? 0) + windowMs - clock.nowMs();
+    const byTicks = (this.#activeUntil.get(requestKey(request)) ?? -Infinity) - clock.ticksMs();
+    return Math.max(Math.min(byWallClock, windowMs), byTicks);
+  }
+
   #update(list: readonly DeleteRequest[]): void {
+    const ticksMs = this.#deps.clock.ticksMs();
+    this.#activeUntil = new Map(
+      list
+        .filter(this.isActive)
+        .map((request) => [requestKey(request), ticksMs + this.#measureActiveMs(request)]),
+    );
     this.#generations = new Map();
     for (const [tenant, tenantRequests] of groupBy(list, (request) => request.tenant)) {
       const states = tenantRequests.map(
