@@ -78,7 +78,9 @@ async function run(args: string[]): Promise<number> {
     return 0;
   }
   if (name === "serve") (await import("./platform/apply-engine-settings.ts")).applyEngineSettings();
-  const command = await load(rest);
+  const command = await load(rest, async () =>
+    (await import("./cli/help/command-catalog.ts")).loadCommandCatalog(),
+  );
   try {
     // citty's runCommand would parse the arguments too, with different error messages.
     const result = await command.run?.({ rawArgs: rest, args: NO_ARGS, cmd: command });

@@ -3,10 +3,15 @@ import type { CommandDef } from "citty";
 import type { CommandDescription } from "./help/command-descriptions.ts";
 
 /**
- * Maps each command name to its loader. The loader receives the arguments after the name, so that
- * it can select a subcommand.
+ * A loader receives the arguments after the command's name, so that it can select a subcommand.
+ * `describe` may be a faster source of all descriptions than `describeCommands`.
  */
-export const COMMANDS: Record<string, (args?: readonly string[]) => Promise<CommandDef>> = {
+type CommandLoader = (
+  args?: readonly string[],
+  describe?: () => Promise<CommandDescription[]>,
+) => Promise<CommandDef>;
+
+export const COMMANDS: Record<string, CommandLoader> = {
   serve: async () => (await import("./serve/serve.ts")).command,
   query: async () => (await import("./query/query.ts")).command,
   summary: async () => (await import("./summary/summary.ts")).command,
@@ -32,9 +37,10 @@ export const COMMANDS: Record<string, (args?: readonly string[]) => Promise<Comm
   delete: async () => (await import("./logcli/delete.ts")).command,
   demo: async () => (await import("./demo/demo.ts")).command,
   "hash-password": async () => (await import("./hash-password/hash-password.ts")).command,
-  completion: async () =>
-    (await import("./completion/completion.ts")).completionCommand(describeCommands),
-  man: async () => (await import("./help/man.ts")).manCommand(describeCommands),
+  completion: async (_, describe = describeCommands) =>
+    (await import("./completion/completion.ts")).completionCommand(describe),
+  man: async (_, describe = describeCommands) =>
+    (await import("./help/man.ts")).manCommand(describe),
   fmt: async () => (await import("./logcli/fmt.ts")).command,
 };
 

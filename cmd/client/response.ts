@@ -46,7 +46,7 @@ export function excerpt(text: string): string {
   return line.length <= MAX_EXCERPT ? line : `${line.slice(0, MAX_EXCERPT)}…`;
 }
 
-export function getField(body: unknown, name: string): unknown {
+function getField(body: unknown, name: string): unknown {
   if (typeof body !== "object" || body === null)
     throw unexpectedResponse(`an object with "${name}"`, body);
   return (body as Record<string, unknown>)[name];

@@ -107,7 +107,7 @@ export async function writeProgramBundle(outdir: string): Promise<void> {
   await build({
     ...options,
     entrypoints: [PROGRAM],
-    plugins: [loadRe2jsLazily("."), LOAD_SHARED_LIBRARIES],
+    plugins: [loadRe2jsLazily("."), LOAD_SHARED_LIBRARIES, COMMAND_CATALOG],
     bytecodeDepth: 1,
   });
   const threads = [join(cmdDir, "thread.ts"), join(cmdDir, "background-thread.ts")];

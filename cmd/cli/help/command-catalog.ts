@@ -1,5 +1,5 @@
 /**
- * Supplies the descriptions of the commands. The executable and npm's help bundle replace this
+ * Supplies the descriptions of the commands. The executable and npm's bundles for Bun replace this
  * module with its result, so that help loads no command.
  */
 import { describeCommands } from "../commands.ts";
