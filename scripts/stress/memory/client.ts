@@ -61,13 +61,13 @@ export class Ledger {
   }
 
   /** Asserts that queries find every line once. */
-  async verify(url: string): Promise<void> {
+  async verify(url: string, { isStrict = true } = {}): Promise<void> {
     // The window covers the whole run, with ten minutes to spare.
     const range = `[${Math.ceil((Date.now() - this.#startMs) / 1000) + 600}s]`;
     const counts = `count_over_time({job="ledger"} ${range})`;
     const sums = `sum_over_time({job="ledger"} | pattern "n=<n> <_>" | unwrap n ${range})`;
-    assert.deepEqual(await sumByGroup(url, counts), this.#counts);
-    assert.deepEqual(await sumByGroup(url, sums), this.#sums);
+    assert.deepEqual(await sumByGroup(url, counts, isStrict), this.#counts);
+    assert.deepEqual(await sumByGroup(url, sums, isStrict), this.#sums);
     console.log(`  ${this.#lines} lines, none lost or doubled`);
   }
 
@@ -121,11 +121,16 @@ export async function pushWithRetries(
   storedPushes++;
 }
 
-async function sumByGroup(url: string, expression: string): Promise<Record<string, number>> {
+async function sumByGroup(
+  url: string,
+  expression: string,
+  isStrict: boolean,
+): Promise<Record<string, number>> {
   const time = `${Math.ceil(Date.now() / 1000) + 1}`;
   const response = await requestApi(url, "query", {
     query: `sum by (group) (${expression})`,
     time,
+    ...(!isStrict && { strict: "false" }),
   });
   const text = await response.text();
   assert.ok(response.ok, `${expression} got ${response.status}: ${text}`);

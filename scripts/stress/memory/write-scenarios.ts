@@ -122,7 +122,9 @@ async function storeOutage(testbed: Testbed, limitMultiple: number): Promise<voi
   bucket.setAvailable(false);
   await ledger.write(url, limitMultiple * testbed.options.scale * testbed.limitMib("all") * MIB);
   await cluster.restart("all", "SIGKILL");
-  await ledger.verify(url);
+  // The new process has every line, but cannot know that the store has no others.
+  await assert.rejects(ledger.verify(url), /the result is incomplete/);
+  await ledger.verify(url, { isStrict: false });
   bucket.setAvailable(true);
   await flush(url);
   assert.equal(await readGauge(url, "lokits_ingester_spilled_bytes"), 0);
