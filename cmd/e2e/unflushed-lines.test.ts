@@ -161,3 +161,12 @@ test("compact takes the --data-dir and --retention of serve", () =>
     assert.equal((await compact("--retention=5d", "--confirm")).code, 0);
     assert.deepEqual(await read(cwd, "--store=data"), [1, 2, 3, 4]);
   }));
+
+test("a dry run of retention counts the unflushed lines of a data directory", () =>
+  withServer(async (cwd, server) => {
+    const stdin = `${new Date(Date.now() - 10 * 86_400_000).toISOString()} old\n`;
+    await lokits(["ingest", "--label=app=old", `--addr=${server.url}`, "-"], { stdin });
+    await server.stop("SIGKILL");
+    const flags = ["--data-dir=data", "--retention=5d", "--dry-run", "--confirm"];
+    assert.match((await lokits(["compact", ...flags], { cwd })).stdout, /retention: 1 line/);
+  }));

@@ -102,7 +102,7 @@ export function describeRemedies(warnings: readonly string[], optOut?: string): 
   }
   if (problems.some((text) => text.startsWith("chunk ")))
     sentences.push(
-      "Restore the chunk from a backup, or run `lokits compact accept-loss --store BUCKET`.",
+      "Restore the chunk from a backup, or run `lokits compact accept-loss` with the server's --store or --data-dir.",
     );
   else if (problems.some((text) => /^index \S+: /.test(text)))
     sentences.push("Run `lokits compact verify`, which says how to repair the index.");

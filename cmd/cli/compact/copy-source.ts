@@ -18,7 +18,7 @@ import type { Flags } from "../../terminal/flags.ts";
 import { readLocation } from "./bucket-tools.ts";
 
 export const NOT_ALL_LINES =
-  "every flushed line is copied; for those that a server still holds, pass its --data-dir or flush it first";
+  "every flushed line is copied; if a server writes to the source, pass its --data-dir or flush it first";
 
 export async function openCopySource(
   flags: Flags,

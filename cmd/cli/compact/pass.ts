@@ -31,6 +31,7 @@ import { protectForeignData } from "../../stores/bucket-origin.ts";
 import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
 import { createServerBuckets, openWritableBuckets } from "../../stores/open-buckets.ts";
 import { createCliSegmentSettings } from "../../stores/segment-settings.ts";
+import { openServerLogs } from "../../stores/server-logs.ts";
 import { describesServer, openServerStores, toLoadOptions } from "../../stores/store-config.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
@@ -237,12 +238,11 @@ async function loadConfiguredOptions(flags: Flags, logger: Logger): Promise<Leas
   const { limits } = settings;
   const { schema } = storage;
   const segments = createCliSegmentSettings(loaded.config.bool("storage_config.index_segments"));
-  const buckets = createServerBuckets(storage, {
-    limits,
-    logger,
-    uploader: createLeaseHolderId(),
-    segments,
-  });
+  // A preview includes the unflushed lines, because the server may store them before the real pass.
+  const buckets =
+    flags.isEnabled("dry-run") && location.dataDir !== undefined
+      ? (await openServerLogs({ ...location, logger })).buckets
+      : createServerBuckets(storage, { limits, logger, uploader: createLeaseHolderId(), segments });
   const { deletes, retention, ...rest } = readCompactorSettings(loaded.config);
   const app = { ...settings, verifyOnly: false, storage } as const;
   const requests = retention.enabled ? await openBucketRequests(app, logger) : undefined;

@@ -8,6 +8,7 @@ import { isLoopback } from "../../../core/lib/net/addresses.ts";
 import { DISCARD_REASONS } from "../../../core/model/discard-reasons.ts";
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
 import { ACCEPT_LOSS_COMMAND } from "../../../core/model/wal-loss.ts";
+import { INCOMPLETE_RESULTS_METRIC } from "../../../core/model/warnings.ts";
 import { authHint, type Client } from "../../client/client.ts";
 import { fetchWithTransport } from "../../platform/network.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -184,6 +185,10 @@ const SYMPTOMS_BY_METRIC: Readonly<Record<string, Symptom>> = {
   loki_objstore_bucket_operation_failures_total: {
     message: "object store requests have failed",
     fix: CHECK_CONFIGURATION,
+  },
+  [INCOMPLETE_RESULTS_METRIC]: {
+    message: "queries could not read all their lines",
+    fix: "repeat one with lokits query, whose error names the cause and the remedy",
   },
   loki_discarded_samples_total: {
     message: "lines were rejected",

@@ -128,8 +128,11 @@ class PushWriter implements SortedWriter {
 
   /** Describes how many lines the server stored, for the error message of a failed run. */
   describeStoredLines(): string {
+    const isDenied = /\((401|403)\)/.test(this.#lastError);
     const failed =
-      this.#pendingLines === 0 ? "" : ` and may have stored part of the next ${this.#pendingLines}`;
+      this.#pendingLines === 0 || isDenied
+        ? ""
+        : ` and may have stored part of the next ${this.#pendingLines}`;
     const hint = /too far behind|out of order|too old/.test(this.#lastError)
       ? ". Lines older than their stream need another --label; --store takes lines of any age"
       : "";
