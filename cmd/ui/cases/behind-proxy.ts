@@ -107,7 +107,7 @@ uiTest(
 
       // Delete a line, and then undo the deletion.
       for (const name of ["Deletes", "New delete"]) await user.activate(name);
-      await user.fill("Log query", '{app="till"} |= "tea"');
+      await user.fill("Search or log query", '{app="till"} |= "tea"');
       for (const name of ["Delete 1 line", "Search"]) await user.activate(name);
       await expectLines("cake sold");
       for (const name of ["Deletes", "Undo"]) await user.activate(name);

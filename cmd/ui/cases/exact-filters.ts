@@ -103,7 +103,7 @@ const COUNTS: Record<string, (fixture: Fixture, random: Random) => Promise<Count
     await user.selectMinutes(30, 45);
     await user.activate("What is different here?");
     await page.locator("dialog:has(tr):not(:has(.count:text('…')))").waitFor();
-    const counted = page.locator(".count", { hasText: /^[1-9]/ });
+    const counted = page.locator("small:has(.count)", { hasNotText: "elsewhere" });
     const row = await pick(page.locator("dialog tr", { has: counted }), random);
     return {
       text: await row.locator(".count").innerText(),

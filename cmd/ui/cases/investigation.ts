@@ -83,7 +83,7 @@ mouseAndKeyboardTest(
     await user.activate("What is different here?");
     // The top row says where the errors are. Their level only repeats why the time was selected.
     await user.waitForText(
-      /^app (payments|checkout).*50% of the failures here/,
+      /^app (payments|checkout).*share of the failures33%0%/,
       "dialog tbody tr:first-child",
     );
     assert.equal(await page.locator("dialog tr", { hasText: /^level/ }).count(), 0);

@@ -16,6 +16,7 @@ uiTest(
       /^payments.*More errors.*timeout after 3s.*has expired/,
       "li.service:first-child",
     );
+    await user.waitForText(/102× error.*1× warn/, ".messages");
     await savePicture(page, "overview");
     await checkAccessibility(page, "overview");
     await user.activate(/timeout after 3s/);

@@ -26,6 +26,8 @@ interface Row extends SideCounts {
   readonly note?: string;
   readonly filter: Filter;
   readonly isTrace?: boolean;
+  /** Set for a cause of errors, whose share of all lines may not differ. */
+  readonly errorShares?: SideCounts | undefined;
 }
 
 export function DifferenceDialog() {
@@ -100,6 +102,7 @@ function Differences({
               <small>
                 {" "}
                 <LineCount {...row} />
+                {row.lines === 0 && " elsewhere"}
                 {row.note && ` · ${abbreviate(row.note, 300)}`}
               </small>
             </td>
@@ -124,17 +127,21 @@ function Differences({
 }
 
 /** A pattern's share is that of the sample, so the lines that its click opens are counted here. */
-function LineCount({ filter, lines }: Row) {
+function LineCount({ filter, lines, baselineLines }: Target & SideCounts) {
   const { value } = useAsync(async (signal) => {
-    if (filter.kind !== "regex" || lines === 0) return lines;
+    if (filter.kind !== "regex") return lines || baselineLines;
     const request = activeSearch.value!;
     const { logql } = applyFilter({ logql: extractLogQuery(request.query)!, words: "" }, filter);
-    return await countLines(logql, selectedBounds.value ?? request, signal);
+    return await countLines(logql, (lines > 0 && selectedBounds.value) || request, signal);
   }, []);
   return <span class="count">{value === undefined ? "…" : pluralize(value, "line")}</span>;
 }
 
-function getShares({ lines, baselineLines }: SideCounts, totals: SideCounts): [number, number] {
+function getShares(
+  { lines, baselineLines, errorShares }: Pick<Row, "errorShares"> & SideCounts,
+  totals: SideCounts,
+): [number, number] {
+  if (errorShares) return [errorShares.lines, errorShares.baselineLines];
   return [lines / totals.lines, baselineLines / (totals.baselineLines || 1)];
 }
 
@@ -157,11 +164,8 @@ function toFieldRow({
     ...counts,
     prefix: name,
     text: value,
-    note: [
-      errorShares &&
-        `in ${formatShare(errorShares.lines)} of the failures here, ${formatShare(errorShares.baselineLines)} elsewhere`,
-      others && `with ${others}`,
-    ]
+    errorShares,
+    note: [errorShares && "share of the failures", others && `with ${others}`]
       .filter(Boolean)
       .join(" · "),
     filter: { kind: "field", field: { name, value, origin: isStreamLabel ? "stream" : "text" } },
@@ -192,7 +196,7 @@ function FirstSeen({ patterns }: { patterns: readonly PatternOutlier[] }) {
     <section aria-label="First seen near the start">
       <small>First seen near the start</small>
       {patterns.map(({ pattern, regex, frame, onset }, index) => {
-        const { timeMs, lines, stream } = onset!;
+        const { timeMs, stream } = onset!;
         const source =
           SERVICE_LABELS.map((name) => stream[name]).find(Boolean) ?? formatSelector(stream);
         return (
@@ -202,7 +206,7 @@ function FirstSeen({ patterns }: { patterns: readonly PatternOutlier[] }) {
               <small>
                 {frame && `at ${abbreviate(frame, 300)} · `}
                 {abbreviate(source)} · {displayTime(BigInt(timeMs) * 1_000_000n)} ·{" "}
-                {pluralize(lines, "line")}
+                <LineCount filter={{ kind: "regex", regex }} lines={0} baselineLines={0} />
               </small>
             </p>
             {/* The message may precede the selection. */}

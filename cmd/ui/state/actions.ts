@@ -141,9 +141,12 @@ export async function toLogQl(
   const hasStreams = async (selector: string) => (await listLabels(selector)).length > 0;
   const isStreamLabel = async (name: string) => {
     const selector = extractSelector(logql)!;
-    if (!(await listLabels(selector)).includes(name)) return false;
-    // `slice(1)` drops the selector's opening brace.
-    return !(await hasStreams(`{${name}="", ${selector.slice(1)}`));
+    const [labels, isSometimesAbsent] = await Promise.all([
+      listLabels(selector),
+      // `slice(1)` drops the selector's opening brace.
+      hasStreams(`{${name}="", ${selector.slice(1)}`),
+    ]);
+    return labels.includes(name) && !isSometimesAbsent;
   };
   const hasLines = async (query: string) => {
     const request = { ...bounds, query, limit: 1, strict: false };

@@ -1,6 +1,9 @@
 /** Two sides whose lines are compared. outliers.ts searches either kind of comparison. */
 
+import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
+import { lineLevel } from "../../lib/log-format/line-level.ts";
+import { LEVEL_LABELS } from "../../model/line-level.ts";
 import type { FieldValue, PatternOutlier, SideCounts } from "../../ports/analysis.ts";
 import type { EventGroup } from "../patterns/group-events.ts";
 import { chooseReadChance } from "../sampling/block-picker.ts";
@@ -9,6 +12,7 @@ import type { TestResult } from "./significance.ts";
 
 /** The most lines that are sampled on each side. */
 const SAMPLE_LINES = 8000;
+export const ERROR_LEVELS = ["error", "critical", "fatal"];
 
 export interface ComparedLine extends SampledLine {
   readonly isSelected: boolean;
@@ -71,4 +75,13 @@ export function toFieldValue(
     value,
     isStreamLabel: lines.every(({ stream }) => labelValue(stream, name) === value),
   };
+}
+
+/** A stack trace counts as an error. */
+export function detectLevel({ trace, prefix, fields }: SampledLine): string {
+  if (trace !== undefined) return "error";
+  const levels = LEVEL_LABELS.map((label) => fields.find(([name]) => name === label)?.[1]);
+  // A label that says "unknown", or pino's number, leaves the decision to the text.
+  const stated = levels.filter((level) => level && !/^(unknown|\d+)$/.test(level));
+  return lineLevel(fromUtf8(prefix), stated);
 }

@@ -3,13 +3,19 @@
  * may be as frequent as ever among all lines, so the additional errors are compared with the healthy
  * lines and with the usual errors.
  */
-import { LEVEL_NAMES } from "../../model/levels.ts";
+import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import { LEVEL_LABELS } from "../../model/line-level.ts";
 import type { FieldValue, SideCounts } from "../../ports/analysis.ts";
-import { type ComparedLine, countSides } from "./comparison.ts";
-import { compareShares, SIGNIFICANT, testShare } from "./significance.ts";
+import {
+  type ComparedLine,
+  type Comparison,
+  countSides,
+  detectLevel,
+  ERROR_LEVELS,
+} from "./comparison.ts";
+import { compareShares, NOMINATING_SIGNIFICANCE, SIGNIFICANT, testShare } from "./significance.ts";
 
-const PROBLEM_LEVELS = [["error", "critical", "fatal"], ["warn"]];
+const PROBLEM_LEVELS = [ERROR_LEVELS, ["warn"]];
 /** A value must be in this share of the additional errors. */
 const MIN_EXPLAINED_SHARE = 0.3;
 /** The weight of a value that errors always have, or that only errors have, such as their message. */
@@ -30,30 +36,28 @@ export function isLevelField({ name }: Pick<FieldValue, "name">): boolean {
   return LEVEL_LABELS.includes(name.replace(/_extracted$/, ""));
 }
 
-/**
- * `nominees` are the values that differ. If errors or warnings have increased, returns a function that
- * tests whether a value explains that.
- */
-export function createErrorTest(
-  sample: readonly ComparedLine[],
-  nominees: readonly SampledValue[],
-): ((value: SampledValue) => ErrorCause | undefined) | undefined {
+/** If errors or warnings have increased, returns a function that tests whether a value explains that. */
+export async function createErrorTest(
+  comparison: Comparison,
+  pacer: Pacer,
+): Promise<((value: SampledValue) => ErrorCause | undefined) | undefined> {
+  const { sample } = comparison;
   const all = countSides(sample);
-  const hasLevel = (levels: readonly string[], value: string) =>
-    levels.includes(LEVEL_NAMES.get(value.toLowerCase()) ?? "");
-  const increased = nominees.filter(
-    (nominee) => isLevelField(nominee) && compareShares(countSides(nominee.sampled), all) > 0,
+  const levels: string[] = [];
+  for (const line of sample) {
+    if (levels.length % 256 === 0) await pacer.step();
+    levels.push(detectLevel(line));
+  }
+  const increased = PROBLEM_LEVELS.map((group) =>
+    sample.filter((_, index) => group.includes(levels[index]!)),
+  ).find(
+    (lines) =>
+      compareShares(countSides(lines), all) > 0 &&
+      comparison.testSample(lines).significance >= NOMINATING_SIGNIFICANCE,
   );
-  const levels = PROBLEM_LEVELS.find((group) =>
-    increased.some(({ value }) => hasLevel(group, value)),
-  );
-  if (levels === undefined) return undefined;
-  const errorLines = new Set(
-    sample.filter(({ fields }) =>
-      fields.some(([name, value]) => LEVEL_LABELS.includes(name) && hasLevel(levels, value)),
-    ),
-  );
-  const errors = countSides([...errorLines]);
+  if (increased === undefined) return undefined;
+  const errorLines = new Set(increased);
+  const errors = countSides(increased);
   // The healthy lines tell how many of the usual errors the selection should have.
   const scale = (all.lines - errors.lines) / Math.max(1, all.baselineLines - errors.baselineLines);
   const countAdditional = ({ lines, baselineLines }: SideCounts) =>
@@ -70,12 +74,13 @@ export function createErrorTest(
       return undefined;
     const significance = testShare(counts, totals);
     if (!(significance >= SIGNIFICANT)) return undefined;
-    const isUsual = errors.baselineLines >= MIN_USUAL_ERRORS && compareShares(own, errors) <= 0;
+    const hasGrown = compareShares(own, errors) > 0 && testShare(own, errors) >= SIGNIFICANT;
+    const isUsual = errors.baselineLines >= MIN_USUAL_ERRORS && !hasGrown;
     const isMessage = counts.baselineLines === 0 && !isStreamLabel;
     // The statistic grows without bound for a value that healthy lines lack, so shares are compared.
     const excess = counts.lines / totals.lines - counts.baselineLines / totals.baselineLines;
     return {
-      score: excess * (isUsual ? SYMPTOM_WEIGHT : 1) * (isMessage ? SYMPTOM_WEIGHT : 1),
+      score: excess * (isUsual || isMessage ? SYMPTOM_WEIGHT : 1),
       errorShares: {
         lines: own.lines / errors.lines,
         baselineLines: own.baselineLines / Math.max(1, errors.baselineLines),

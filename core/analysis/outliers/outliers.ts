@@ -20,7 +20,13 @@ import {
   toFieldValue,
 } from "./comparison.ts";
 import { createErrorTest, type ErrorCause, isLevelField } from "./error-causes.ts";
-import { compareShares, SIGNIFICANT, type TestResult, testShare } from "./significance.ts";
+import {
+  compareShares,
+  NOMINATING_SIGNIFICANCE,
+  SIGNIFICANT,
+  type TestResult,
+  testShare,
+} from "./significance.ts";
 
 const MAX_ROWS = 10;
 /** More rows are counted than shown, since the counts refute some. */
@@ -29,8 +35,6 @@ const MAX_ROWS_PER_FIELD = 3;
 const MAX_CORRELATED = 8;
 const MAX_NOMINEES = 200;
 const MIN_SAMPLED_LINES = 5;
-/** The sample has less evidence than all lines, so its threshold is lower. */
-const NOMINATING_SIGNIFICANCE = 10;
 /** Two values share a row if this fraction of the lines with either has both, on each side. */
 const MIN_OVERLAP = 0.9;
 const MIN_LINES_TO_JUDGE = 100;
@@ -58,7 +62,7 @@ export async function findOutliers(
   const nominees = await nominateValues(comparison, linesByField, ignoredFields, pacer);
   const rows = await groupCorrelated(
     comparison.isOverTime
-      ? await leadWithErrorCauses(sample, linesByField, nominees, pacer)
+      ? await leadWithErrorCauses(comparison, linesByField, nominees, pacer)
       : nominees,
     pacer,
   );
@@ -194,12 +198,12 @@ async function nominateValues(
 
 /** In a spike of errors, puts the values that explain it in the place of the levels. */
 async function leadWithErrorCauses(
-  sample: readonly ComparedLine[],
+  comparison: Comparison,
   linesByField: ReadonlyMap<string, SampledField>,
   nominees: readonly Nominee[],
   pacer: Pacer,
 ): Promise<readonly Nominee[]> {
-  const test = createErrorTest(sample, nominees);
+  const test = await createErrorTest(comparison, pacer);
   if (test === undefined) return nominees;
   const causes: Nominee[] = [];
   for (const [name, linesByValue] of linesByField) {

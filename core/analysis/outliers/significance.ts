@@ -7,6 +7,8 @@ import { sum } from "../sampling/line-set.ts";
 
 /** Five standard deviations, because thousands of values are tested. */
 export const SIGNIFICANT = 25;
+/** The sample has less evidence than all lines, so its threshold is lower. */
+export const NOMINATING_SIGNIFICANCE = 10;
 /** Two standard deviations. */
 const SUSPICIOUS = 4;
 /** With enough lines any difference is significant, so smaller factors are ignored. */

@@ -1,10 +1,7 @@
 /** Compares the lines of a time selection with those of a baseline. */
 
 import { lowerBound } from "../../lib/bytes/lower-bound.ts";
-import { fromUtf8 } from "../../lib/bytes/text.ts";
-import { lineLevel } from "../../lib/log-format/line-level.ts";
 import { BadRequest } from "../../model/errors.ts";
-import { LEVEL_LABELS } from "../../model/line-level.ts";
 import type { FieldValue } from "../../ports/analysis.ts";
 import { toStoredPattern } from "../patterns/group-events.ts";
 import { type Interval, type LineSet, lengthMs, sum } from "../sampling/line-set.ts";
@@ -13,6 +10,8 @@ import {
   type Comparison,
   chooseSkippingStride,
   chooseStride,
+  detectLevel,
+  ERROR_LEVELS,
   type SampledField,
   toFieldValue,
 } from "./comparison.ts";
@@ -31,7 +30,6 @@ const WANTED_BUCKETS = 120;
 const MAX_BUCKETS = 720;
 const MAX_TURNOVER_CANDIDATES = 30;
 const LEVEL_PROBES = 10;
-const ERROR_LEVELS = ["error", "critical", "fatal"];
 
 /** The part of `baseline` that overlaps the selection is left out. */
 export async function compareTimes(
@@ -168,12 +166,7 @@ function areMostlyErrors(sampled: readonly ComparedLine[]): boolean {
   const selected = sampled.filter(({ isSelected }) => isSelected);
   const stride = Math.ceil(selected.length / LEVEL_PROBES);
   const probes = selected.filter((_, index) => index % stride === 0);
-  const errors = probes.filter(({ trace, prefix, fields }) => {
-    const levels = LEVEL_LABELS.map((label) => fields.find(([name]) => name === label)?.[1]);
-    // A label that says "unknown", or pino's number, leaves the decision to the text.
-    const stated = levels.filter((level) => level && !/^(unknown|\d+)$/.test(level));
-    return trace !== undefined || ERROR_LEVELS.includes(lineLevel(fromUtf8(prefix), stated));
-  });
+  const errors = probes.filter((line) => ERROR_LEVELS.includes(detectLevel(line)));
   return 2 * errors.length > probes.length;
 }
 
