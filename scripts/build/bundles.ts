@@ -199,6 +199,8 @@ export async function bundleWorker(): Promise<string> {
     target: "browser",
     format: "esm",
     external: ["node:*", "crypto"],
+    // Shorter names save a third of its size, which counts in the package and at the edge.
+    minify: true,
   });
   return await outputs[0]!.text();
 }
@@ -225,8 +227,8 @@ async function build(config: BuildConfig): Promise<BuildOutput> {
   // Identifiers are not minified, because they appear in errors.
   const minify = { syntax: true, whitespace: true };
   return await Bun.build({
-    ...config,
     minify,
+    ...config,
     plugins: [await cachedUiPlugin, ...(config.plugins ?? [])],
   });
 }
