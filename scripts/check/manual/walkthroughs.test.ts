@@ -151,7 +151,9 @@ const WALKTHROUGHS: Readonly<Record<string, Walkthrough>> = {
       ),
     },
   },
-  "docs/secure/authentication.md": { before: "PASSWORD=long-secret", edit: typePassword },
+  "docs/secure/authentication.md": {
+    edit: (script) => typePassword(script).replace("YOUR-PASSWORD", "long-secret"),
+  },
   "docs/migrate/trial.md": {
     before: lokiBucket("tsdb", "v13"),
     after: `lokits query '{app="shop"}' --since 25d --addr http://127.0.0.1:3200 -c | grep -x 6`,
