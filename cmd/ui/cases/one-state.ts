@@ -38,7 +38,7 @@ for (let seed = 0; seed < rounds(2); seed++)
           await user.fill("Query", `${await page.locator("#query").inputValue()} -word`, "Escape");
           const hasValues = await page.locator(".side .value").first().isVisible();
           await (hasValues ? click(".side .value") : user.activate("Run"));
-          await page.waitForURL(/-word/);
+          await page.waitForURL(/word/);
         },
         async "type a time"() {
           await user.fill("Time", `${minute(random.int(30, 50))}-${minute(10)}`);
@@ -91,6 +91,12 @@ uiTest("a click keeps the typed words, and Run the typed time", async ({ page, u
   await user.pressKeys("Escape");
   await page.locator(".side .value").first().click();
   await page.waitForURL(/order&/);
+  // The search makes this field, so the click turns its terms into LogQL.
+  await open("app=payments level=error");
+  await user.fill("Query", "app=payments level=error timeout", "Escape");
+  await user.activate(page.locator(".fold[aria-expanded=false]", { hasText: /^detected_level$/ }));
+  await page.getByTitle("Only lines with detected_level error").click();
+  await page.waitForURL(/timeout.*detected_level=%22error/);
   await user.fill("Time", "2 hrs");
   await user.activate("Run");
   await page.waitForURL(/from=now-2h/);

@@ -226,7 +226,7 @@ type Target = Pick<Row, "filter" | "isTrace" | "lines">;
 
 /** A row counts the lines of the selected time. If it has none there, the whole range shows them. */
 function showLines({ filter, lines }: Target): void {
-  addFilter(filter, { bounds: lines > 0 ? selectedBounds.value : undefined });
+  void addFilter(filter, { bounds: lines > 0 ? selectedBounds.value : undefined });
 }
 
 function FilterButtons(target: Target) {

@@ -174,12 +174,17 @@ export function editSearch(change: (input: SearchInput) => Partial<SearchInput>)
 }
 
 /** Narrows the search to the lines of a filter, or to all others. `bounds` is where they were counted. */
-export function addFilter(
+export async function addFilter(
   filter: Filter,
   { exclude = false, bounds }: { exclude?: boolean; bounds?: TimeBounds | undefined } = {},
-): void {
+): Promise<void> {
+  // The filter may replace the terms with their LogQL, which must include those that have not run.
+  // An error in them is reported when they do.
+  const query = hasTypedText()
+    ? await toLogQl(splitInput(draftQuery.value, view.value.query)).catch(() => undefined)
+    : activeSearch.value?.query;
   editSearch((draft) => {
-    const input = applyFilter(draft, filter, { exclude, query: activeSearch.value?.query });
+    const input = applyFilter(draft, filter, { exclude, query });
     if (bounds === undefined) return input;
     zoomHistory.value = [...zoomHistory.value, view.value.range];
     draftRange.value = undefined;

@@ -80,7 +80,10 @@ export async function hidePattern(
   const signal = searchSignal();
   try {
     const others = isTrace ? await listOtherLines(regex, signal) : [];
-    addFilter({ kind: "regex", regex: [regex, ...others].join("|") }, { exclude: true, bounds });
+    await addFilter(
+      { kind: "regex", regex: [regex, ...others].join("|") },
+      { exclude: true, bounds },
+    );
   } catch (error) {
     if (!signal.aborted) notify(errorMessage(error));
   }
