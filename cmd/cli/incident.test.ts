@@ -10,7 +10,8 @@ import { withFakeLoki } from "../testing/fake-loki.ts";
 import { lokits, program, pushLines } from "../testing/process.ts";
 import { useSources } from "../testing/three-sources.ts";
 
-const startMs = Date.now() - 3_000_000;
+/** The lines end a minute ago, because rules are evaluated some seconds in the past. */
+const startMs = Date.now() - 3_060_000;
 /** For the last five minutes, every second line is an error of version 2. */
 const sources = useSources(
   Array.from({ length: 3000 }, (_, n) => {

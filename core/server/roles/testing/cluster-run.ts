@@ -70,6 +70,7 @@ export async function runCluster(
   const cluster = new SimCluster(random, {
     layout: scenario.layout,
     gossipIntervalMs,
+    syncIntervalMs: scenario.syncIntervalMs,
     bug,
     rules: new RuleCheck(),
   });

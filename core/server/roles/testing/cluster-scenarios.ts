@@ -13,6 +13,8 @@ export interface Scenario {
   readonly weight: number;
   /** Otherwise, every push and query of a serving member must succeed without a warning. */
   readonly mayFailRequests?: boolean;
+  /** How often members exchange their whole state, if not as often as by default. */
+  readonly syncIntervalMs?: number;
   run(cluster: SimCluster): Promise<void>;
 }
 
@@ -40,7 +42,15 @@ export const SCENARIOS: readonly Scenario[] = [
   { name: "scaling", layout: "chart", weight: 12, run: scaleUpAndDown },
   { name: "failed final flush", layout: "chart", weight: 0, run: failFinalFlush },
   { name: "lost disks", layout: "chart", weight: 10, run: loseDisks },
-  { name: "gone for good", layout: "chart", weight: 4, run: loseMember },
+  {
+    name: "gone for good",
+    layout: "chart",
+    weight: 4,
+    // Gossip to dead members is wasted, so a live one may miss heartbeats. With the defaults, the
+    // exchange of states makes up for that twice within the heartbeat timeout, which is shorter here.
+    syncIntervalMs: HEARTBEAT_TIMEOUT_MS / 2,
+    run: loseMember,
+  },
   { name: "failed discovery", layout: "chart", weight: 8, run: failDiscovery },
   { name: "rollout without disks", layout: "chart", weight: 3, run: replaceDisks },
   ...MIX_UP_SUBJECTS.map(

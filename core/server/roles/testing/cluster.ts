@@ -122,6 +122,7 @@ interface MemberProcess {
 interface ClusterOptions {
   readonly layout: Layout;
   readonly gossipIntervalMs: number;
+  readonly syncIntervalMs?: number | undefined;
   readonly bug?: InjectedBug | undefined;
   readonly config?: SimServerOptions["config"];
   /** With this, each querier also runs a ruler, and a frontend unless it is an ingester. */
@@ -137,15 +138,17 @@ export class SimCluster {
   readonly events: string[] = [];
   readonly rules: RuleCheck | undefined;
   readonly #bug: InjectedBug | undefined;
-  readonly #gossipIntervalMs: number;
+  readonly #gossipSettings: typeof LOKI_GOSSIP_SETTINGS;
   readonly #config: SimServerOptions["config"];
   readonly #objects = new MemoryObjectStore();
   readonly #rpc: SimRpc;
   readonly #gossip: SimGossip;
 
-  constructor(random: Random, { layout, gossipIntervalMs, bug, config, rules }: ClusterOptions) {
+  constructor(random: Random, options: ClusterOptions) {
+    const { layout, gossipIntervalMs, bug, config, rules } = options;
+    const { syncIntervalMs = LOKI_GOSSIP_SETTINGS.syncIntervalMs } = options;
     this.rules = rules;
-    this.#gossipIntervalMs = gossipIntervalMs;
+    this.#gossipSettings = { ...LOKI_GOSSIP_SETTINGS, gossipIntervalMs, syncIntervalMs };
     this.#bug = bug;
     this.random = random;
     this.#config = {
@@ -303,7 +306,7 @@ export class SimCluster {
         // delegate protocol.
         versions: [1, 5, 2, 0, 0, 0] as const,
       },
-      settings: { ...LOKI_GOSSIP_SETTINGS, gossipIntervalMs: this.#gossipIntervalMs },
+      settings: this.#gossipSettings,
       envelope: new Envelope({ label: String(member.config?.["memberlist.cluster_label"] ?? "") }),
       compress: false,
       streamTimeoutMs: 10_000,
