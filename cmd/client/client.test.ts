@@ -138,8 +138,11 @@ test("Ctrl-C aborts a hanging request with exit code 130", async () => {
       });
       // The first output is the logged request URL, which shows that the command is running.
       child.stderr.once("data", () => child.kill("SIGINT"));
-      const code = await new Promise((done) => child.once("exit", done));
-      assert.equal(code, 130);
+      // Where the program replaces its launcher, the signal ends it. A shell reports that as 130.
+      const status = await new Promise((done) =>
+        child.once("exit", (code, signal) => done(signal === "SIGINT" ? 130 : code)),
+      );
+      assert.equal(status, 130);
     },
   );
 });

@@ -57,7 +57,10 @@ export async function listen(options: ListenOptions): Promise<HttpListener> {
     });
     // A client that stops reading is disconnected, but not one that waits for a slow query.
     outgoing.setTimeout(writeMs, () => socket.writableLength > 0 && socket.destroy());
-    const respond = async ({ url, method, headers, body }: Request) => {
+    // An unread body would block the connection's next request.
+    outgoing.once("finish", () => incoming.removeAllListeners("readable").resume());
+    const respond = async ({ url, method, headers }: Request) => {
+      const body = method === "GET" || method === "HEAD" ? null : toBodyStream(incoming);
       const init = { method, headers, body, signal: disconnect.signal, duplex: "half" };
       // The Request constructor would throw, because the Fetch standard forbids TRACE.
       if (method === "TRACE") return new Response(null, { status: 405 });
@@ -74,6 +77,9 @@ export async function listen(options: ListenOptions): Promise<HttpListener> {
     await getRequestListener(respond, {
       hostname: "localhost",
       overrideGlobalObjects: false,
+      // The adapter would close the connection after half a second, so that a client that is still
+      // sending gets a reset instead of the error, and retries.
+      autoCleanupIncoming: false,
       errorHandler: (error) => {
         if (error instanceof RequestError) return toBadRequest(error);
         options.failed?.(error as Error);
@@ -107,6 +113,21 @@ export async function listen(options: ListenOptions): Promise<HttpListener> {
       server.closeAllConnections();
     },
   };
+}
+
+/** Reads lazily. Unlike with the adapter's stream, cancelling leaves the connection open. */
+function toBodyStream(incoming: IncomingMessage): ReadableStream<Uint8Array> {
+  const pieces = incoming.iterator({ destroyOnReturn: false });
+  return new ReadableStream(
+    {
+      async pull(controller) {
+        const { done, value } = await pieces.next();
+        if (done) controller.close();
+        else controller.enqueue(new Uint8Array(value.buffer, value.byteOffset, value.length));
+      },
+    },
+    { highWaterMark: 0 },
+  );
 }
 
 function toBadRequest({ message }: Error): Response {
