@@ -167,6 +167,11 @@ testValue("with join_members", {
   key: "ruler.ring.kvstore.store",
   expected: "memberlist",
 });
+testValue("with join_members, and a common.ring without a store", {
+  yaml: "common: {ring: {instance_id: a}}\nmemberlist: {join_members: [a]}",
+  key: "ingester.lifecycler.ring.kvstore.store",
+  expected: "memberlist",
+});
 testValue("common.ring overrides join_members", {
   yaml: `common: {${IN_MEMORY_RING}}\nmemberlist: {join_members: [a]}`,
   key: "ruler.ring.kvstore.store",

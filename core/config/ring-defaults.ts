@@ -2,7 +2,7 @@
  * Derives the settings of each component's hash ring, so that users need to configure only one. The
  * first rule that applies is used:
  *
- * 1. If `common.ring` is set, it is copied to every ring.
+ * 1. If `common.ring` is set, it is copied to every ring. If it names no store, rule 2 applies too.
  * 2. If `memberlist.join_members` is set, every ring is stored in memberlist.
  * 3. If the ingester's ring is set, it is copied to the rings that have no settings of their own.
  */
@@ -95,11 +95,12 @@ export function deriveRingSettings(
     if (value !== undefined) set(path, value);
   };
 
-  if (!config.isDefaultBelow(COMMON_RING.path)) {
-    for (const ring of RINGS) copyRing(COMMON_RING, ring);
-  } else if (config.list("memberlist.join_members").length > 0) {
+  const hasCommonRing = !config.isDefaultBelow(COMMON_RING.path);
+  if (hasCommonRing) for (const ring of RINGS) copyRing(COMMON_RING, ring);
+  const hasSeeds = config.list("memberlist.join_members").length > 0;
+  if (hasSeeds && config.isDefaultBelow(COMMON_RING.kvstore)) {
     for (const { kvstore } of RINGS) set(`${kvstore}.store`, "memberlist");
-  } else {
+  } else if (!hasCommonRing) {
     const unconfiguredRings = OTHER_RINGS.filter(({ path }) => config.isDefaultBelow(path));
     if (!config.isDefaultBelow(INGESTER_RING.path))
       for (const ring of unconfiguredRings) copyRing(INGESTER_RING, ring);
