@@ -72,8 +72,8 @@ export function parsePositions(text: string): Map<string, string> {
   return positions;
 }
 
-/** A path that needs no quoting in YAML. */
-const PLAIN_PATH = /^\/[\w./@+=-]{0,1000}$/;
+/** A path, or the key of a container or journal, that needs no quoting in YAML. */
+const PLAIN_PATH = /^(?:\/|cursor-|journal-)[\w./@+=-]{0,1000}$/;
 
 /**
  * A fast path for the exact layout that lokits and promtail write; returns undefined for any other.

@@ -264,13 +264,23 @@ test("an asynchronous codec produces the same chunk", async () => {
     [1n, "abcdefghij"],
     [2n, "x"],
   ];
-  const builder = createBuilder(rows, { encoding: ENCODINGS.gzip });
+  const finished = Promise.withResolvers<void>();
+  const codecs: Codecs = {
+    ...portableCodecs,
+    compress: async (...args) => {
+      const compressed = portableCodecs.compress(...args);
+      await finished.promise;
+      return compressed;
+    },
+  };
+  const builder = createBuilder(rows, { encoding: ENCODINGS.gzip, codecs });
   // Blocks are readable while their compression is pending.
   assert.deepEqual(
     (await readHandles(builder)).map(([time]) => time),
     [3n, 1n, 2n],
   );
   assert.throws(() => builder.toCheckpoint(), Bug);
+  finished.resolve();
   await builder.settle();
   const { data, head } = builder.toCheckpoint();
   const restored = ChunkBuilder.fromCheckpoint({ data, head }, OPTIONS);

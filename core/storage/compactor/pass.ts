@@ -259,7 +259,10 @@ export async function runRetention(
     (await deletes?.finish([...sum.failures, ...scanFailures, ...purgeFailures, ...unread])) ?? [];
   const failures = [
     // A damaged table fails the scan and the purge too, and is reported once.
-    ...(sum.failures.length > 0 ? sum.failures : [...scanFailures, ...purgeFailures]),
+    // The chunks of an unread table look like orphans, and are not reported one by one.
+    ...(sum.failures.length > 0
+      ? sum.failures
+      : [...(unread.length > 0 ? [] : scanFailures), ...purgeFailures]),
     ...(deletes?.unreadableChunks ?? []),
     ...unread,
   ];
