@@ -79,8 +79,9 @@ test("-verify-config fails when no rule would be evaluated, although the server 
     return () => loadSettings([`-config.file=${loaded.file}`, "-verify-config", ...flags]);
   };
   const alertmanager_url = "http://127.0.0.1:9093";
+  // An invalid value stops a normal start too.
   await assert.rejects(
-    await prepareVerification({ storage, alertmanager_url: "alertmanager:9093" }),
+    prepareVerification({ storage, alertmanager_url: "alertmanager:9093" }),
     /alertmanager_url/,
   );
   await assert.rejects(await prepareVerification({ alertmanager_url }), /ruler.storage/);
