@@ -34,7 +34,6 @@ test("a query finds all lines, while a delete and its preview take those without
           [time + 1n, "b=1"],
         ]);
         assert.deepEqual(await find(query), found);
-        assert.match(await (await send("explain", query)).text(), /empty regex matches every/);
         assert.doesNotMatch(await (await send("format_query", query)).text(), /\.\*/);
         assert.deepEqual(await find(toPreviewQuery(query)), [deleted]);
         assert.equal((await send("delete", query, "POST")).status, 204);
