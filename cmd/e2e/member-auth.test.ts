@@ -163,7 +163,11 @@ test("with a cluster secret, -target=all serves a separate frontend, and the sec
   const [all, frontend] = await Promise.all(
     roles.map((name) => startMember(name, roles, AUTH, settings)),
   );
-  await sendPush(all!.url, "queued", credentials("ops"));
+  // A member refuses pushes until it has reached one of its seeds.
+  await until(
+    "the push is stored",
+    async () => (await sendPush(all!.url, "queued", credentials("ops"))).status === 204,
+  );
   assert.match((await sendQuery(frontend!.url, credentials("reader"))).text, /queued/);
   assert.match(await readFirstTailFrame(frontend!.url, credentials("reader")), /queued/);
   await assertMemberPortsClosed();
