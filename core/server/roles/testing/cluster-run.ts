@@ -71,6 +71,7 @@ export async function runCluster(
     layout: scenario.layout,
     gossipIntervalMs,
     syncIntervalMs: scenario.syncIntervalMs,
+    ...(scenario.config && { config: scenario.config }),
     bug,
     rules: new RuleCheck(),
   });

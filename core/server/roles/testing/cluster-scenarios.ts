@@ -15,6 +15,8 @@ export interface Scenario {
   readonly mayFailRequests?: boolean;
   /** How often members exchange their whole state, if not as often as by default. */
   readonly syncIntervalMs?: number;
+  /** Settings that differ from the defaults. */
+  readonly config?: Readonly<Record<string, boolean>>;
   run(cluster: SimCluster): Promise<void>;
 }
 
@@ -38,6 +40,13 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   { name: "rolling restart", layout: "chart", weight: 12, run: restartAll },
   { name: "rolling restart of roles", layout: "roles", weight: 8, run: restartAll },
+  {
+    name: "rolling restart without flushes",
+    layout: "roles",
+    weight: 0,
+    config: { "ingester.wal.flush_on_shutdown": false },
+    run: restartAll,
+  },
   { name: "drained ingesters", layout: "roles", weight: 0, run: drainAll },
   { name: "scaling", layout: "chart", weight: 12, run: scaleUpAndDown },
   { name: "failed final flush", layout: "chart", weight: 0, run: failFinalFlush },

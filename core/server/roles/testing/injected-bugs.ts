@@ -112,7 +112,7 @@ const BUGS = {
     install: () => falsifyStatus({ isIncomplete: false }),
   },
   "a member that left with its WAL is not missed": {
-    scenario: "rolling restart of roles",
+    scenario: "rolling restart without flushes",
     install: () => falsifyStatus({ roster: [] }),
   },
   "the survivors of a lost disk do not flush": {
