@@ -39,7 +39,8 @@ const WITH_INPUT: Readonly<Record<string, Row>> = {
   stats: asInLogcli(`stats ${LOGS} ${DAY}`),
   volume: asInLogcli(`volume ${LOGS} ${DAY}`),
   "detected-fields": asInLogcli(`detected-fields ${LOGS} ${DAY}`),
-  outliers: [`outliers '{app="SIZE"} level=error' ${DAY}`],
+  // The lines of the first second are the baseline.
+  outliers: [`outliers ${LOGS} --from=2026-06-01T01:00:01Z --to=2026-06-02T00:00:00Z`],
   cost: [`cost ${LOGS} ${DAY}`],
   "query, a word in a file": ["query done SIZE.jsonl -c", "rg -c done SIZE.jsonl"],
   "query, a field in a file": [
