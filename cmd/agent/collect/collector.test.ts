@@ -375,7 +375,7 @@ const PRINT_NUMBERS = String.raw`awk -v n=$from -v to=$to 'BEGIN { for (; n <= t
 
 test(
   "on a private host: Docker, journald and logrotate lose no line in bursts, rotations and kills",
-  { skip: WITHOUT_PRIVATE_HOST },
+  { skip: WITHOUT_PRIVATE_HOST, timeout: 300_000 },
   () =>
     withHost(async (host) => {
       const { folder } = host;

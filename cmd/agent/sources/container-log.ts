@@ -96,9 +96,15 @@ export class ContainerLog {
       const isBetter = firstNs >= sinceNs && firstNs <= (best?.firstNs ?? firstNs);
       (isBetter ? best : response)?.close();
       if (isBetter) best = response;
-      if (isBetter && firstNs < readNs) break;
+      if (isBetter && firstNs < readNs) return best;
     }
-    return best;
+    if (best === undefined || tail < 2) return best;
+    // The longest tail may start at the damage itself, and then lacks some of the lines behind it.
+    const shorter = await this.open({ sinceNs: 0n, tail: tail - 1 }, signal);
+    const { firstNs = -1n } = shorter;
+    const isEarlier = firstNs >= sinceNs && firstNs < best.firstNs!;
+    (isEarlier ? best : shorter).close();
+    return isEarlier ? shorter : best;
   }
 
   /** Whether an ordinary request misses the first lines since this time. */
