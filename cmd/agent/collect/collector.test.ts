@@ -240,6 +240,7 @@ test("every event is stored once through kills, restarts, rotations and removals
     docker.start("job");
     docker.write("job", nextText());
     await host.expectLines(ledger);
+    await until("it is followed", () => docker.isFollowed("job"));
     docker.write("job", "last words");
     ledger.push("last words");
     docker.remove("job");
@@ -271,11 +272,11 @@ test(
       const { sources } = await host.getStatus();
       for (const [index, group] of ["docker", "systemd-journal", "adm"].entries()) {
         assert.match(sources[index]!.last_error!.message, new RegExp(`usermod -aG ${group} `));
-        assert.ok(host.readLog().includes(`usermod -aG ${group} `));
+        await until("it is logged", () => host.readLog().includes(`usermod -aG ${group} `));
       }
       setMode(0o600);
       await host.expectLines(["container", "unit", "file"]);
-      assert.ok(await areAll(false));
+      await until("no source fails", () => areAll(false));
     }),
 );
 
@@ -296,7 +297,7 @@ test("lines and status belong to the collector's tenant, a long line is split, a
     await until("the error is known", async () => "last_error" in (await host.getStatus()));
     assert.match((await host.getStatus()).last_error!.message, /label value too long/i);
     assert.deepEqual(await host.getStatus("bank"), { sources: [] });
-    assert.match(host.readLog(), /no file matches yet.*absent\.log/);
+    await until("it is logged", () => /no file matches yet.*absent\.log/.test(host.readLog()));
   }));
 
 test("a file's lines from a downtime are not older than it, and a link to the file adds none", () =>
@@ -446,6 +447,14 @@ test(
       await print("small", 10);
       await expectLedger();
 
+      // Docker 20.10 repeats the start of the new file to a follower that has kept up.
+      for (let lines = 0; lines < 5000; lines += 1000) {
+        await Promise.all([print("local", 1000), print("json", 1000)]);
+        await expectLedger();
+      }
+      // It also omits all compressed files if the oldest ends before the second that is read again.
+      await sleep(1100);
+
       // The daemon rotates several files while its follower reads nothing.
       host.signal("SIGSTOP");
       await writeEverywhere(25_000);
@@ -454,10 +463,11 @@ test(
 
       await writeEverywhere(10_000);
       await host.stop("SIGKILL");
+      assert.deepEqual(host.readLog().match(/.*may be lost.*/g), null);
       await writeEverywhere(10_000);
       await host.start(sources);
       await expectLedger();
-      assert.doesNotMatch(host.readLog(), /may be lost/);
+      assert.deepEqual(host.readLog().match(/.*may be lost.*/g), null);
 
       // A power cut leaves zeros in a log.
       await host.stop();

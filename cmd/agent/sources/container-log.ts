@@ -17,6 +17,8 @@ interface Inspection {
 export interface LogResponse {
   readonly chunks: AsyncIterable<Uint8Array>;
   readonly isPodman: boolean;
+  /** Before Docker 24, a request may omit compressed files, and a follower may repeat lines or stall. */
+  readonly isOldDaemon: boolean;
   /** The time of the first line. It is not awaited if the log is followed. */
   readonly firstNs: bigint | undefined;
   close(): void;
@@ -26,6 +28,8 @@ export interface LogResponse {
 const HEAD_BYTES = 48;
 /** The file size of the driver `local`, and of the cache that Docker keeps for remote drivers. */
 const DEFAULT_FILE_BYTES = 20e6;
+/** The drivers that by default neither rotate nor compress a file. */
+const UNROTATED_DRIVERS = ["json-file", "journald"];
 const MAX_PROBES = 100;
 const MAX_TAIL = 2 ** 28;
 
@@ -60,6 +64,7 @@ export class ContainerLog {
     return {
       chunks: prepend(head, rest),
       isPodman: "libpod-api-version" in response.headers,
+      isOldDaemon: /^Docker\/(1\d|2[0-3])\.\S+ \(linux\)/.test(`${response.headers.server}`),
       firstNs: parseRfc3339(head.toString("latin1", start, HEAD_BYTES).split(" ")[0]!),
       close: () => void response.destroy(),
     };
@@ -67,9 +72,28 @@ export class ContainerLog {
 
   /** Returns the time of the last line, unless it is before `sinceNs`. The daemon scans nothing for this. */
   async findLastNs(sinceNs: bigint, signal: AbortSignal): Promise<bigint | undefined> {
-    const { firstNs, close } = await this.open({ sinceNs, tail: 1 }, withTimeout(signal));
-    close();
+    const { firstNs, chunks } = await this.open({ sinceNs, tail: 1 }, withTimeout(signal));
+    // Until this request ends, old daemons give its decompressed files to others, even after a rotation.
+    for await (const _ of chunks);
     return firstNs;
+  }
+
+  /**
+   * Opens the log at `sinceNs` or earlier. Old daemons omit all compressed files if the oldest of them
+   * ends before that time, so their whole log is opened unless the response begins before `readNs`.
+   */
+  async openExisting(
+    { sinceNs, readNs }: { sinceNs: bigint; readNs: bigint },
+    signal: AbortSignal,
+  ): Promise<LogResponse> {
+    const response = await this.open({ sinceNs }, signal);
+    if (!response.isOldDaemon || sinceNs === 0n || (response.firstNs ?? 0n) <= readNs)
+      return response;
+    const config = (await this.#inspect(signal)).HostConfig?.LogConfig;
+    const isPlain = UNROTATED_DRIVERS.includes(config?.Type ?? "json-file");
+    if (isPlain && config?.Config?.["compress"] !== "true") return response;
+    response.close();
+    return await this.open({ sinceNs: 0n }, signal);
   }
 
   /**
@@ -131,7 +155,7 @@ export class ContainerLog {
     const size = config.Config?.["max-size"] ?? config.Config?.["cache-max-size"] ?? "";
     const [, number, unit = ""] = /^([\d.]+) ?([kmg]?)/.exec(size.toLowerCase()) ?? [];
     if (number !== undefined) return Number(number) * 1000 ** ["", "k", "m", "g"].indexOf(unit);
-    return ["json-file", "journald"].includes(config.Type) ? Infinity : DEFAULT_FILE_BYTES;
+    return UNROTATED_DRIVERS.includes(config.Type) ? Infinity : DEFAULT_FILE_BYTES;
   }
 
   /** A socket's proxy may refuse this request and still allow those for logs. */

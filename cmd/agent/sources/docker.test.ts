@@ -6,7 +6,7 @@ import { createServer as createHttpServer, type ServerResponse } from "node:http
 import { join } from "node:path";
 import { test } from "node:test";
 import { until } from "../../../adapters/runtime/bun/testing/until.ts";
-import { type Harness, sleep, withHarness } from "../testing/harness.ts";
+import { type Harness, withHarness } from "../testing/harness.ts";
 import { MockDocker } from "../testing/mock-docker.ts";
 
 /** 2026-01-01T00:00:00Z. */
@@ -183,7 +183,7 @@ test("a restart loses no line that shares a time, was overtaken, or had arrived 
   }));
 
 test("a burst is read to its end, whether its container stays or is removed at once", () =>
-  withHarness(async ({ folder, withAgent, expectLines, server }) => {
+  withHarness(async ({ folder, withAgent, expectLines }) => {
     const docker = new MockDocker();
     const source = `docker_sd_configs: [{host: "${await docker.listen(join(folder, "d.sock"))}"}]
   relabel_configs: [{action: labelmap, regex: "__meta_docker_container_(name)"}]`;
@@ -191,15 +191,34 @@ test("a burst is read to its end, whether its container stays or is removed at o
     const burst = Array.from({ length: 5000 }, (_, index) => `line ${index}`);
     for (const name of names) docker.start(name);
     const read = async () => {
-      // The second line can only come through a request that follows the log.
-      for (const count of [2, 4]) {
-        for (const name of names) docker.write(name, "ready\n");
-        await until("both are read", () => server.lines.length === count);
-        await sleep(200);
-      }
+      await until("both are followed", () => names.every((name) => docker.isFollowed(name)));
       for (const name of names) docker.write(name, `${burst.join("\n")}\n`);
       docker.remove("removed");
-      await expectLines(...Array(4).fill("ready"), ...burst, ...burst);
+      await expectLines(...burst, ...burst);
+    };
+    await withAgent(read, { source }).finally(() => docker.close());
+  }));
+
+test("an old daemon's follower that stalls is replaced, and a clock that is set back loses no line", () =>
+  withHarness(async ({ folder, withAgent, expectLines }) => {
+    const docker = new MockDocker();
+    docker.version = "Docker/20.10.24 (linux)";
+    const source = `docker_sd_configs: [{host: "${await docker.listen(join(folder, "d.sock"))}"}]
+  relabel_configs: [{action: labelmap, regex: "__meta_docker_container_(name)"}]`;
+    const write = (line: string, hours: number) =>
+      docker.write("web", `${line}\n`, { time: BigInt(Date.now() + hours * 3.6e6) * 1_000_000n });
+    docker.start("web");
+    const read = async () => {
+      await until("it is followed", () => docker.isFollowed("web"));
+      write("first", -1);
+      await expectLines("first");
+      docker.stall("web");
+      write("held back", 0);
+      await expectLines("first", "held back");
+      await until("it is followed again", () => docker.isFollowed("web"));
+      write("early", 1);
+      write("set back", 0);
+      await expectLines("first", "held back", "early", "set back");
     };
     await withAgent(read, { source }).finally(() => docker.close());
   }));

@@ -11,6 +11,7 @@ import { Entry } from "../../../core/agent/entry.ts";
 import type { LabelSet } from "../../../core/agent/label-set.ts";
 import {
   advanceCursor,
+  createRepeatFilter,
   createUnreadFilter,
   cursorAt,
   type DockerCursor,
@@ -70,6 +71,8 @@ interface LogReading {
 const BUSY_LOG_BYTES = 32 << 10;
 /** A request makes the daemon scan the log, so it is not repeated at once. */
 const REOPEN_MS = 500;
+/** How long an old daemon may hold back a line before its follower counts as stalled. */
+const STALL_MS = 2000;
 
 export class DockerSource implements Source {
   readonly #deps: JobSourceDeps;
@@ -305,9 +308,10 @@ export class DockerSource implements Source {
     for (let previousEndNs: bigint | undefined; ; ) {
       const { sinceNs } = state.cursor;
       const endNs = findEndNs(state.cursor);
+      const range = { sinceNs, readNs: endNs - 1n };
       const response = state.isDamaged
-        ? await log.openBehindDamage({ sinceNs, readNs: endNs - 1n }, signal)
-        : await log.open({ sinceNs }, signal);
+        ? await log.openBehindDamage(range, signal)
+        : await log.openExisting(range, signal);
       const { firstNs = 0n } = response ?? {};
       // The response must begin with lines that were read, if the cursor has any.
       if (endNs > sinceNs && firstNs >= endNs) {
@@ -373,8 +377,16 @@ export class DockerSource implements Source {
     { skips, untilNs }: { skips?: SkipDetector; untilNs?: bigint } = {},
   ): Promise<LogReading | undefined> {
     const { processor, job, clock } = this.#deps;
+    const { sinceNs } = state.cursor;
+    const endNs = findEndNs(state.cursor);
     const isUnread = createUnreadFilter(state.cursor);
+    const isRepeated = skips && response.isOldDaemon ? createRepeatFilter() : undefined;
     const logs = new DockerLogs(response);
+    // A followed response must begin with lines that were read, if the cursor has any.
+    let awaitsOverlap = endNs > sinceNs;
+    let isBeforeCursor = response.isOldDaemon;
+    const ended = new AbortController();
+    let watching: Promise<boolean> | undefined;
     const recordPosition = () =>
       processor.recordPosition(`cursor-${state.id}`, toPosition(state.cursor));
     let bytes = 0;
@@ -385,10 +397,18 @@ export class DockerSource implements Source {
         if (skips && bytes > BUSY_LOG_BYTES)
           state.fileBytes ??= await state.log.findFileBytes(signal);
         const { fileBytes = Infinity } = state;
+        if (isRepeated) watching ??= this.#closeIfStalled(state, response, logs, ended.signal);
         const nowNs = clock.now();
         try {
           for (const line of logs.add(chunk)) {
-            if (skips?.mayFollowSkip(logs.latestNs, line.text.length, nowNs, fileBytes)) {
+            isBeforeCursor &&= (line.time ?? sinceNs) < sinceNs;
+            if (isBeforeCursor || isRepeated?.(line, nowNs)) continue;
+            const startsLate = awaitsOverlap && (line.time ?? 0n) >= endNs;
+            awaitsOverlap = false;
+            if (
+              skips &&
+              (startsLate || skips.mayFollowSkip(logs.latestNs, line.text.length, nowNs, fileBytes))
+            ) {
               recordPosition();
               // Once the container is removed, this response is all that is left of its log.
               if ((await this.#probe(state, signal)) !== "deleted") return undefined;
@@ -402,11 +422,41 @@ export class DockerSource implements Source {
         }
         await processor.waitForCapacity(job, signal);
       }
+    } catch (error) {
+      ended.abort();
+      if (!(await watching)) throw error;
     } finally {
+      ended.abort();
       response.close();
     }
+    if (await watching) return undefined;
     const unfinished = [...logs.end()].filter(isUnread);
     return { unfinished, latestNs: logs.latestNs };
+  }
+
+  /**
+   * If a log is rotated while an old daemon begins to follow it, the daemon waits at the end of the
+   * previous file, and later skips the next. Returns whether the response was closed for that.
+   */
+  async #closeIfStalled(
+    state: ContainerState,
+    response: LogResponse,
+    logs: DockerLogs,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const { clock } = this.#deps;
+    if ((await state.log.findFileBytes(signal)) === Infinity) return false;
+    const findUnreadNs = () => state.log.findLastNs(logs.latestNs + 1n, signal).catch(() => {});
+    while (!signal.aborted) {
+      const { latestNs } = logs;
+      const unreadNs = await findUnreadNs();
+      await clock.sleep(STALL_MS, signal);
+      // The second request fails if the container is gone, and this response is all that is left.
+      if (!unreadNs || logs.latestNs > latestNs || !(await findUnreadNs())) continue;
+      response.close();
+      return true;
+    }
+    return false;
   }
 
   #report(

@@ -31,8 +31,9 @@ export class MockDocker {
   readonly #containers = new Map<string, Container>();
   readonly #subscribers = new Set<ServerResponse>();
   readonly #server = createServer(({ url }, response) =>
-    this.#handle(new URL(url!, "http://docker"), response),
+    this.#handle(new URL(url!, "http://docker"), response.setHeader("Server", this.version)),
   );
+  version = "Docker/28.0.0 (linux)";
 
   /** Returns the daemon's address. */
   async listen(socket: string): Promise<string> {
@@ -48,6 +49,15 @@ export class MockDocker {
   breakConnections(): void {
     const followers = [...this.#containers.values()].flatMap(({ followers }) => [...followers]);
     for (const response of [...followers, ...this.#subscribers]) response.destroy();
+  }
+
+  isFollowed(name: string): boolean {
+    return this.#containers.get(name)!.followers.size > 0;
+  }
+
+  /** Leaves the requests that follow a log open, and sends them nothing more. */
+  stall(name: string): void {
+    this.#containers.get(name)!.followers.clear();
   }
 
   /** Creates or restarts a container. */

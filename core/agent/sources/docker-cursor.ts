@@ -57,6 +57,23 @@ export function createUnreadFilter(cursor: DockerCursor): (line: DockerLine) => 
   };
 }
 
+/**
+ * Returns a filter for a followed response of a daemon before Docker 24, which takes a rotation for a
+ * truncation and sends the start of the new file twice. A stream's times otherwise only go back with
+ * the clock, and then its last line lies in the future.
+ */
+export function createRepeatFilter(): (line: DockerLine, nowNs: bigint) => boolean {
+  const lastLines: Partial<Record<DockerLine["stream"], DockerLine>> = {};
+  return (line, nowNs) => {
+    const { time: lastNs = 0n, text } = lastLines[line.stream] ?? {};
+    if (line.time === undefined) return false;
+    if (line.time === lastNs ? line.text === text : line.time < lastNs && lastNs <= nowNs)
+      return true;
+    lastLines[line.stream] = line;
+    return false;
+  };
+}
+
 /** Promtail's offset is in whole seconds, so `mark` stores the rest. */
 export function toPosition(cursor: DockerCursor): Position {
   const { sinceNs, stdout, stderr } = cursor;
