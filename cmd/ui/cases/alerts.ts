@@ -227,9 +227,10 @@ uiTest(
         for (const name of ["Alerts", "Edit .."]) await user.activate(name);
         await user.fill("Rule group as YAML", "edited");
         await page.mouse.click(2, 2);
-        const question = page.waitForEvent("dialog");
-        await page.evaluate(() => history.back());
-        await (await question).dismiss();
+        await Promise.all([
+          page.waitForEvent("dialog").then((question) => question.dismiss()),
+          page.evaluate(() => history.back()),
+        ]);
         await page.waitForURL(/screen=alerts/);
         assert.equal(await page.locator("dialog textarea").inputValue(), "edited");
         for (const name of ["Delete", "Delete the group"]) await user.activate(name);

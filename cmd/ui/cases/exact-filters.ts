@@ -160,6 +160,7 @@ for (const size of [400, 1200])
             for (const isExcluded of [false, true]) {
               await user.visit(`${server.url}/#q={host="h1"}&from=${startMs}&to=${endMs}`);
               await expectLines(size);
+              await user.waitUntilSettled();
               const { text, only, exclude, total = size } = await findCount(fixture, random);
               await (isExcluded ? exclude! : only).click();
               await expectLines(isExcluded ? total - parseCount(text) : parseCount(text));

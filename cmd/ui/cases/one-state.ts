@@ -8,7 +8,7 @@ import { formatHourMinute, MINUTE_MS, uiTest } from "../testing/fixture.ts";
 import { User } from "../testing/user.ts";
 
 async function readState(page: Page) {
-  await page.locator("main[data-phase=ready]:not(:has(.pending))").waitFor();
+  await new User(page, { byKeyboard: false }).waitUntilSettled();
   return {
     query: await page.locator("#query").inputValue(),
     time: await page.locator("#time").inputValue(),
@@ -64,6 +64,12 @@ for (let seed = 0; seed < rounds(2); seed++)
       };
       await page.clock.install();
       await open(queries[0]!);
+      await user.waitUntilSettled();
+      // A click may ask the server before it starts its search.
+      let openRequests = 0;
+      page.on("request", () => openRequests++);
+      page.on("requestfinished", () => openRequests--);
+      page.on("requestfailed", () => openRequests--);
       const firstUrl = page.url();
       const played: string[] = [];
       // Every action occurs once in each run, and undo and Back more often.
@@ -79,6 +85,7 @@ for (let seed = 0; seed < rounds(2); seed++)
           assert.deepEqual(state, await readState(fresh), played.join(", "));
           // An action may still be translating its search.
           assert.equal(page.url(), loadedUrl);
+          assert.ok(openRequests <= 0);
         });
       }
     },
@@ -129,8 +136,11 @@ uiTest(
     const tick = page.getByLabel("Select level error");
     await tick.check();
     await page.getByLabel("Refresh").selectOption("300");
+    // A refresh is left out while a field of the sidebar has the focus, or lines are being counted.
     await page.getByLabel("Refresh").focus();
+    await user.waitUntilSettled();
     await Promise.all([page.waitForRequest(/query_range/), page.clock.fastForward(301_000)]);
+    await user.waitUntilSettled();
     await user.waitForText("Apply filter (1)");
     assert.ok(await tick.isChecked());
     assert.equal(await page.getByLabel("Filter fields").inputValue(), "level");

@@ -17,6 +17,7 @@ uiTest(
     await open('{app="web"}');
     const other = new User(await page.context().newPage(), { byKeyboard: false });
     await other.visit(`${url}/#q={app="payments"}`);
+    await other.waitUntilSettled();
     await save(other, "Payments");
     await save(user, "Web");
     await other.waitForText('{app="web"}', "dialog");
@@ -59,7 +60,7 @@ uiTest(
     try {
       await signIn("ann");
       await user.fill("Query", "salary", "Enter");
-      await page.locator("main[data-phase=ready]").waitFor();
+      await user.waitUntilSettled();
       await save(user, "Mine");
       await signIn("bob");
       for (const name of ["Saved", "History"])

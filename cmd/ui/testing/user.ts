@@ -70,6 +70,11 @@ export class User {
     await this.#page.locator(within, { hasText: text }).first().waitFor();
   }
 
+  /** Waits until the search and its counts have arrived. */
+  async waitUntilSettled(): Promise<void> {
+    await this.#page.locator("main[data-phase=ready]:not(:has(.pending))").waitFor();
+  }
+
   async tabTo(control: Locator): Promise<void> {
     const handle = await control.elementHandle();
     for (let tabs = 0; tabs < MAX_TAB_PRESSES; tabs++) {

@@ -2,7 +2,7 @@
  * The dropdown that reloads the current screen at a chosen interval. Reloading pauses while the tab
  * is hidden or a dialog is open.
  */
-import { useEffect } from "preact/hooks";
+import { useLayoutEffect } from "preact/hooks";
 import { dialog } from "../state/dialog.ts";
 import { persistedString } from "../state/local-storage.ts";
 import { formatDuration } from "../text/format-time.ts";
@@ -14,7 +14,8 @@ const intervalSeconds = persistedString("refresh", "");
 
 /** `refresh` must keep its identity between renders, or the timer starts over. */
 export function AutoRefresh({ refresh }: { refresh: () => void }) {
-  useEffect(() => {
+  // The interval counts from the choice, not from the next frame.
+  useLayoutEffect(() => {
     const ms = 1000 * Number(intervalSeconds.value);
     if (!ms) return;
     const timer = setInterval(() => {
