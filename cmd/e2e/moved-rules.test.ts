@@ -41,7 +41,7 @@ test("migrate and backup carry the rules, and a start advises migrate only befor
       assert.equal(code, 0, stdout + stderr);
     };
     await serve(cwd, "--data-dir=data");
-    const advice = /compact migrate copies them/;
+    const advice = /compact migrate --data-dir data --to STORE copies them/;
     const other = await startServer(["--data-dir=data", "--store=empty"], { cwd });
     await other.stop("SIGKILL");
     assert.match(other.log(), advice);

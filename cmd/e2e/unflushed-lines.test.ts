@@ -116,6 +116,33 @@ test("unflushed lines stay hidden by a pending request, and by one that the serv
     assert.ok((await read(cwd, "--store=processed")).includes(4));
   }));
 
+test("a server that has moved keeps its delete requests, and refuses an outdated copy", () =>
+  withServer(async (cwd, server) => {
+    const migrate = () => lokits(["compact", "migrate", "--data-dir=data", "--to=bucket"], { cwd });
+    const start = () =>
+      startServer(["--data-dir=data", "--store=bucket", "--retention=30d"], { cwd });
+    assert.match((await migrate()).stdout, /4 lines in, 4 lines out/);
+    const params = new URLSearchParams({ query: '{app="shop"} |~ "2|3"', start: "1000000000" });
+    await fetch(`${server.url}/loki/api/v1/delete?${params}`, { method: "POST" });
+    await server.stop("SIGKILL");
+    await assert.rejects(start(), /lacks some of the logs.*repeat lokits compact migrate/);
+    assert.match((await migrate()).stdout, /0 lines in, 0 lines out; 1 delete request still/);
+
+    const moved = await start();
+    try {
+      assert.deepEqual(await read(cwd, `--addr=${moved.url}`, "--since=24h", "--forward"), [1, 4]);
+      const url = `${moved.url}/loki/api/v1/delete`;
+      const [request] = await (await fetch(url)).json();
+      await fetch(`${url}?request_id=${request.request_id}&force=true`, { method: "DELETE" });
+    } finally {
+      await moved.stop();
+    }
+    assert.deepEqual(await read(cwd, "--store=bucket"), [1, 2, 3, 4]);
+    // Once a compactor has worked on the target, another copy could bring deleted lines back.
+    await lokits(["compact", "--store=bucket"], { cwd });
+    assert.match((await migrate()).stdout, /nothing to do/);
+  }));
+
 test("a damaged WAL fails a backup and a query", () =>
   withServer(async (cwd, server) => {
     await server.stop("SIGKILL");

@@ -1,10 +1,7 @@
 /** Recognizes a server's data directory, which users take for its store. */
-import { createHash } from "node:crypto";
 import { existsSync, readdirSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { DiskObjectStore } from "../../adapters/disk/object-store.ts";
-import { MIGRATED_PREFIX, STATE_PREFIX } from "../../core/storage/compactor/keys.ts";
-import { listKeys } from "../../core/storage/store/objects/list-keys.ts";
+import { STATE_PREFIX } from "../../core/storage/compactor/keys.ts";
 import type { OpenedStore } from "./remote-opener.ts";
 import { openStore } from "./store.ts";
 
@@ -29,15 +26,6 @@ export async function openCommandStore(address: string): Promise<CommandStore> {
   const isStoreItself = existsSync(join(folder, STATE_PREFIX)) || !existsSync(chunks);
   const opened = isStoreItself ? store : await openStore(chunks);
   return { ...opened, dataDir: folder, isDataDirNamed: true };
-}
-
-/**
- * Returns the key that says, in another store, that the directory's logs were migrated to it. It
- * changes with the index, so it says nothing about lines that are flushed afterwards.
- */
-export async function getMigrationKey(dataDir: string): Promise<string> {
-  const keys = await listKeys(new DiskObjectStore(join(dataDir, "chunks")), "index/");
-  return MIGRATED_PREFIX + createHash("sha256").update(keys.join("\n")).digest("hex");
 }
 
 /** In a store, `wal` may be the folder of a tenant. */

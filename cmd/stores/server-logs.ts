@@ -27,6 +27,8 @@ export interface ServerLogs {
   readonly buckets: Buckets;
   /** The name of each bucket. */
   readonly names: readonly string[];
+  /** The objects of the first bucket, without the unflushed lines. */
+  readonly stored: ObjectStore;
   /** What is put here appears in the last bucket. */
   readonly extra: ObjectStore;
   /** The server's data directory, if it is on this machine. */
@@ -86,6 +88,7 @@ export async function openServerLogs(options: OpenBucketOptions): Promise<Server
       unsupportedPeriods,
     ),
     names: stores.map(({ name }) => name),
+    stored: opened.stores[0]!.objects,
     extra: getExtra(opened.stores.at(-1)!),
     dataDir: server?.dataDir,
     config,

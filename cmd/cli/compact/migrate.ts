@@ -1,6 +1,5 @@
 /** `lokits compact migrate`: copies a bucket, optionally changing encoding, schema or tenant. */
 
-import { resolve } from "node:path";
 import { type ArgsDef, defineCommand } from "citty";
 import { UTC } from "../../../core/lib/go/zone.ts";
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
@@ -16,7 +15,6 @@ import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { discoverSchema } from "../../../core/storage/store/index/discover-schema.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { INTERRUPTED } from "../../platform/stop-signals.ts";
-import { getMigrationKey } from "../../stores/data-directory.ts";
 import { openBucket } from "../../stores/open-buckets.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { Progress } from "../../terminal/progress.ts";
@@ -38,6 +36,7 @@ import { NOT_ALL_LINES, openCopySource } from "./copy-source.ts";
 import { migrateIndexes } from "./migrate-index.ts";
 import { ResumeFile } from "./resume-file.ts";
 import { isStoreShared, loadAppliedDeletes, loadDeletes } from "./store-state.ts";
+import { beginWholeMigration } from "./whole-migration.ts";
 
 /** A timestamp later than any log line's, used when --from or --to is omitted. */
 const UNBOUNDED_NS = 2n ** 62n;
@@ -91,17 +90,18 @@ export const command = defineCommand({
     description: `Copy a bucket, optionally changing encoding, schema, tenants or time range
 
 Servers may keep running. The copy has the rules, and every line that was flushed
-before the start, except those of delete requests. If the server's data directory
-is on this machine, it has the unflushed lines too. Lines are counted on both
-sides; exit code 1 when any could not be read. An interrupted run can be repeated;
-with --resume it skips finished work.
+before the start. If the server's data directory is on this machine, it has the
+unflushed lines too. An empty target also takes over the delete requests and the
+state of retention and alerts. Other targets get no deleted lines. Lines are
+counted on both sides; exit code 1 when any could not be read. A repeated run
+skips finished work; for a part of the tenants or times, that needs --resume.
 
 --index tsdb instead converts a boltdb-shipper or boltdb index in place, and verifies it before deleting the
 old files. It is safe to interrupt. At the end it prints the new schema_config.
 
 Examples:
   lokits compact migrate --index tsdb --config.file /etc/loki/config.yaml
-  lokits compact migrate --store file:///srv/loki --to s3://logs?region=eu-central-1
+  lokits compact migrate --data-dir lokits-data --to s3://logs?region=eu-central-1
   lokits compact migrate --store s3://old --to s3://new --schema v13 --chunk-encoding zstd --resume m.json
   lokits compact migrate --store s3://logs --to file:///copy --tenant team-a=team-b --from 2023-10-01 --to 2023-11-01`,
   },
@@ -124,16 +124,13 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
   };
   if (bounds.from >= bounds.to)
     throw new UsageError(`--from ${window.from} is not before --to ${window.to}`);
-  const { buckets, names, findings, hasAllLines, dataDir } = await openCopySource(flags);
+  const { buckets, names, findings, hasAllLines, stored } = await openCopySource(flags);
   if (names.length > 1)
     throw new UsageError(
       `the configuration has periods in ${names.join(", ")}: select one with --store`,
     );
   const source = buckets.all[0]!;
   const hasAllTimes = window.from === undefined && window.to === undefined;
-  const isOwnStore = dataDir !== undefined && names[0] === `file://${resolve(dataDir, "chunks")}`;
-  const migrationKey =
-    isOwnStore && hasAllTimes && tenants === undefined ? await getMigrationKey(dataDir) : undefined;
   await assertTargetOutsideSource(flags, destination.address);
   await assertTenantsExist([source], [...(tenants?.keys() ?? [])]);
   const target = await openBucket({
@@ -154,6 +151,26 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
   });
   const progress = new Progress("migrate", { quiet: flags.isEnabled("quiet"), unit: "chunks" });
   const printRecord = createReportWriter(flags, progress);
+  const resumed = await resume.load();
+  const listDeletes = () => loadDeletes(flags);
+  // The policy names tenants, and tells a default server that the schema is its own.
+  const copiesPolicy = !["tenant", "schema", "index-prefix"].some((name) => flags.wasPassed(name));
+  const isWhole = hasAllTimes && tenants === undefined;
+  const whole = isWhole
+    ? await beginWholeMigration({
+        source,
+        stored: { name: names[0]!, objects: stored },
+        target,
+        job: JSON.stringify([encoding, schema.map((period) => period.schema + period.indexPrefix)]),
+        copiesPolicy,
+        listDeletes,
+      })
+    : undefined;
+  if (isWhole && whole === undefined) {
+    const what = "nothing to do: the source has not changed since it was migrated to this target";
+    await printRecord({ kind: "note", what }, what);
+    return 0;
+  }
   let bytesRead = 0;
   const report = await migrateBucket({
     ...runtime,
@@ -163,12 +180,9 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
     indexes: [{ store: source.indexObjects, prefix: source.indexPrefix }],
     earlierFindings: findings,
     appliedDeletes: () => loadAppliedDeletes(flags),
-    listDeletes: () => loadDeletes(flags),
+    listDeletes: whole?.settleDeletes ?? listDeletes,
     ignoresOrphans: await isStoreShared(flags),
-    // The record names tenants, and tells a default server that the schema is its own.
-    copiesPolicy:
-      !["tenant", "schema", "index-prefix"].some((name) => flags.wasPassed(name)) &&
-      (await target.files.tables()).length === 0,
+    copiesPolicy: copiesPolicy && (await target.files.tables()).length === 0,
     copiesRules: hasAllTimes,
     target: {
       objects: target.objects,
@@ -181,8 +195,11 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
     ...bounds,
     encoding: encoding === undefined ? undefined : ENCODINGS[encoding],
     signal,
-    state: await resume.load(),
-    onState: (state) => resume.save(state),
+    state: resumed ?? whole?.state,
+    onState: async (state) => {
+      await resume.save(state);
+      await whole?.saveState(state);
+    },
     onChunk: (bytes, total) => {
       bytesRead += bytes;
       progress.add({ bytes, items: 1, totalBytes: total });
@@ -198,12 +215,13 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
   progress.done();
   if (report.complete && !hasAllLines)
     await printRecord({ kind: "note", what: NOT_ALL_LINES }, NOT_ALL_LINES);
-  await printRecord({ kind: "report", ...report, hasAllLines }, formatSummary(report, bytesRead));
+  const hasSucceeded = report.isWhole && report.damaged === 0;
+  const notes = (report.complete && (await whole?.finish(hasSucceeded))) || [];
+  const summary = [formatSummary(report, bytesRead), ...notes].join("; ");
+  await printRecord({ kind: "report", ...report, hasAllLines }, summary);
   if (!report.complete) return INTERRUPTED;
   await resume.remove();
-  if (!report.isWhole || report.damaged > 0) return 1;
-  if (migrationKey !== undefined) await target.objects.put(migrationKey, new Uint8Array());
-  return 0;
+  return hasSucceeded ? 0 : 1;
 }
 
 /**

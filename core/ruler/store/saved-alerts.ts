@@ -18,6 +18,7 @@ import {
 import { Corrupt } from "../../model/errors.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
+import { ALERTS_PREFIX } from "../../storage/compactor/keys.ts";
 import type { SavedGroup } from "../evaluation/group-state.ts";
 
 export interface SavedAlertsDeps {
@@ -42,7 +43,7 @@ export class SavedAlerts {
   #isNewerVersion = false;
 
   constructor(tenant: string, id: string, deps: SavedAlertsDeps) {
-    this.#key = `lokits/alerts/${tenant}/${toHex(sha256(utf8(id)).subarray(0, 16))}`;
+    this.#key = `${ALERTS_PREFIX}${tenant}/${toHex(sha256(utf8(id)).subarray(0, 16))}`;
     this.#deps = deps;
   }
 

@@ -45,8 +45,11 @@ export const TAKEOVER_KEY = `${STATE_PREFIX}takeover.json`;
 /** In a copy of a store, the file of its data directory that records the label defaults. */
 export const DEFAULTS_KEY = `${STATE_PREFIX}begun.json`;
 
-/** Has an empty object for each state of a local store that was migrated to this one. */
+/** Has a record for each store that was migrated to this one as a whole. */
 export const MIGRATED_PREFIX = `${STATE_PREFIX}migrated/`;
+
+/** Where rulers save their alerts. */
+export const ALERTS_PREFIX = `${STATE_PREFIX}alerts/`;
 
 const TIMESTAMPED_NAME = /^(\d{13})-[0-9a-f]{16}$/;
 

@@ -4,8 +4,7 @@
  * uploaded first, then its index file. An interrupted unit is safe to repeat, because chunk keys are
  * deterministic and duplicate index entries are merged.
  *
- * Deleted lines are left out. Their requests are not copied, since they would also delete lines that
- * the target has from elsewhere.
+ * The lines of the listed delete requests are left out. Only hand-over.ts copies requests.
  */
 
 import { bytesEqual } from "../../lib/bytes/equal.ts";
@@ -46,7 +45,7 @@ import {
 
 export interface MigrateOptions extends CopyOptions {
   readonly target: MigrateTarget;
-  /** Returns the pending and processed requests of the source. */
+  /** Returns the pending and processed requests to apply. It is called at the start and the end. */
   readonly listDeletes: () => Promise<readonly DeleteRequest[]>;
   /** Set if unindexed chunks may belong to another installation. */
   readonly ignoresOrphans?: boolean;
@@ -103,7 +102,7 @@ export interface MigrateReport extends Readonly<MigrateCounts> {
 
 const RULE_KEY = /^rules\/([^/]+)\/[\w=-]+\/[\w=-]+$/;
 
-const ZERO_COUNTS: Readonly<MigrateCounts> = {
+export const ZERO_COUNTS: Readonly<MigrateCounts> = {
   chunks: 0,
   unindexed: 0,
   linesExpected: 0,
