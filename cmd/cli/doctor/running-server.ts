@@ -6,9 +6,11 @@
 import { STORE_MISMATCH } from "../../../core/ingest/ingester/store-binding.ts";
 import { isLoopback } from "../../../core/lib/net/addresses.ts";
 import { DISCARD_REASONS } from "../../../core/model/discard-reasons.ts";
+import { groupBy } from "../../../core/model/maps.ts";
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
 import { ACCEPT_LOSS_COMMAND } from "../../../core/model/wal-loss.ts";
 import { INCOMPLETE_RESULTS_METRIC } from "../../../core/model/warnings.ts";
+import type { MemberFacts } from "../../../core/server/http/services.ts";
 import { authHint, type Client } from "../../client/client.ts";
 import { fetchWithTransport } from "../../platform/network.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -136,14 +138,15 @@ async function checkQuery(client: Client, signal: AbortSignal): Promise<ProbeRes
 }
 
 async function checkRing(client: Client, signal: AbortSignal): Promise<ProbeResult[]> {
-  const response = await get(client, "/ring", signal);
+  const response = await get(client, "/ring?facts=true", signal);
   if (!response.ok) return [await describeErrorResponse(response)];
   // A process that does not use the ring responds with an explanatory page.
   if (!response.headers.get("content-type")?.includes("json"))
     return [ok("this process uses no ingester ring")];
   // The ring page calls its members "shards".
-  const { shards: members } = (await response.json()) as {
+  const { shards: members, members: facts = [] } = (await response.json()) as {
     shards: { id: string; state: string }[];
+    members?: MemberFacts[];
   };
   const inactive = members.filter(({ state }) => state !== "ACTIVE");
   const activeCount = members.length - inactive.length;
@@ -154,7 +157,33 @@ async function checkRing(client: Client, signal: AbortSignal): Promise<ProbeResu
     ...inactive.map(({ id, state }) =>
       warning(`ingester ${id} is ${state}`, "if it is gone for good, forget it on the page /ring"),
     ),
+    ...compareMembers(facts),
   ];
+}
+
+function compareMembers(members: readonly MemberFacts[]): ProbeResult[] {
+  const results: ProbeResult[] = [];
+  const answers = members.flatMap(({ address, facts, error }) => {
+    if (error !== undefined)
+      results.push(warning(`${address} is not compared: ${error}`, "check or upgrade that member"));
+    return facts.map((fact) => ({ ...fact, address }));
+  });
+  const equal: string[] = [];
+  for (const [name, all] of groupBy(answers, ({ name }) => name)) {
+    const variants = Array.from(
+      groupBy(all, ({ value }) => value),
+      ([value, same]) => `${value} on ${same.map(({ address }) => address).join(", ")}`,
+    );
+    if (variants.length > 1)
+      results.push(
+        failure(
+          `the members differ in ${name}: ${variants.join("; ")}`,
+          "start all members with the same flags and files",
+        ),
+      );
+    else if (all.length > 1) equal.push(name);
+  }
+  return equal.length > 0 ? [ok(`the members agree on ${equal.join(", ")}`), ...results] : results;
 }
 
 const CHECK_CONFIGURATION =

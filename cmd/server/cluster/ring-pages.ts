@@ -8,7 +8,8 @@ import { removeMembers } from "../../../core/cluster/ring/lifecycler.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { RingName } from "../../../core/ports/ring.ts";
 import type { RingView, Services } from "../../../core/server/http/services.ts";
-import type { Rings } from "../../../core/server/roles/rings.ts";
+import { collectMemberFacts } from "../../../core/server/roles/member-facts.ts";
+import type { ClusterAccess, Rings } from "../../../core/server/roles/rings.ts";
 import { runtime } from "../../platform/runtime.ts";
 
 const PAGE_PATHS: Readonly<Record<RingName, string>> = {
@@ -32,11 +33,21 @@ const NO_PATTERN_RING_MESSAGE =
  * Returns the pages by URL path, for the ingester ring and the rings that this process joins. The
  * page of a ring that is not in use is just a message that says so.
  */
-export function createRingPages(config: Config, rings: Rings): NonNullable<Services["rings"]> {
+export function createRingPages(
+  config: Config,
+  cluster: ClusterAccess,
+): NonNullable<Services["rings"]> {
+  const { rings } = cluster;
   const names = new Set<RingName>(["ingester", ...rings.lifecyclers().keys()]);
   const pages = [...names].map((name) => [PAGE_PATHS[name], createRingView(rings, name)] as const);
   return {
     ...Object.fromEntries(pages),
+    ...(rings.isShared && {
+      [PAGE_PATHS.ingester]: {
+        ...createRingView(rings, "ingester"),
+        collectFacts: () => collectMemberFacts(cluster),
+      },
+    }),
     ...(!names.has("distributor") && { [PAGE_PATHS.distributor]: NO_DISTRIBUTOR_RING_MESSAGE }),
     ...(config.bool("pattern_ingester.enabled") && {
       [PAGE_PATHS["pattern-ingester"]]: rings.isShared

@@ -17,6 +17,7 @@ import {
 } from "../../../core/server/lifecycle/module.ts";
 import type { FrontendRole } from "../../../core/server/roles/frontend.ts";
 import type { IngesterRole } from "../../../core/server/roles/ingester.ts";
+import { serveMemberFacts } from "../../../core/server/roles/member-facts.ts";
 import { createShareService, createTenantLister } from "../../../core/server/roles/querier.ts";
 import type { RulerRole } from "../../../core/server/roles/ruler.ts";
 import { sharesRings } from "../../../core/server/settings/ring-settings.ts";
@@ -90,7 +91,6 @@ export function httpModule(
     open: (signal) => {
       watchMemory(context.shared.memory, signal);
       expireIdleEntries(getMemoryCache(context.settings.loaded.config), signal);
-      const { rings } = cluster.instance;
       const routes = [...cluster.instance.routes, ...extraRoutes];
       const localQuerier = hasRole("querier") ? querier.instance : undefined;
       const localFrontend = hasRole("query-frontend") ? frontend.instance : undefined;
@@ -113,7 +113,7 @@ export function httpModule(
           ? createTenantLister(context.shared, { ...cluster.instance, ingester, buckets })
           : localFrontend?.listTenants,
         deletes: hasRole("querier") || hasRole("compactor") ? deletes.instance : undefined,
-        rings: createRingPages(config, rings),
+        rings: createRingPages(config, cluster.instance),
         retentionRoutes: hasRole("compactor")
           ? createRetentionForecastRoutes(settings, buckets, ingester?.source)
           : [],
@@ -157,6 +157,8 @@ export function grpcModule(
           serveCompactor(deletes.instance.requests, deletes.instance.isActive)),
         ...patterns?.createHandlers(),
         ...(hasRole("ruler") && rules.instance.handlers),
+        ...((hasRole("ingester") || hasRole("ruler")) &&
+          serveMemberFacts(context.shared, buckets, hasRole("ruler") ? rules.instance : undefined)),
       });
       shares?.join();
       return listener;

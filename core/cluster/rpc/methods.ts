@@ -14,6 +14,7 @@ import { PATTERNS, PATTERNS_REQUEST, STREAM_PATTERNS } from "./query-range.ts";
 import {
   JOIN_REQUEST,
   JOIN_RESPONSE,
+  MEMBER_FACTS,
   QUORUM_STATE,
   REPLICA_STATUS,
   RETIRE_REQUEST,
@@ -196,6 +197,8 @@ export const INGESTER_PATTERNS = method(
 export const INGESTER_TENANTS = method("/lokits.Ingester/Tenants", EMPTY, logs.LABEL_RESPONSE);
 
 /** Calls between ingesters. Loki's do not implement them. */
+export const MEMBER = { describe: method("/lokits.Member/Describe", EMPTY, MEMBER_FACTS) };
+
 export const REPLICA = {
   join: method("/lokits.Ingester/Join", JOIN_REQUEST, JOIN_RESPONSE),
   retire: method("/lokits.Ingester/Retire", RETIRE_REQUEST, EMPTY),

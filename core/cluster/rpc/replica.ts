@@ -59,6 +59,11 @@ export const JOIN_RESPONSE = message({
   callerStartCount: [7, uint],
 });
 
+/** The settings and data that all members must have in common. */
+export const MEMBER_FACTS = message({
+  facts: [1, repeated(message({ name: [1, string], value: [2, string] }))],
+});
+
 export const RETIRE_REQUEST = message({ id: [1, string] });
 
 export const QUORUM_STATE = message({

@@ -167,6 +167,14 @@ export interface RingView {
   members(): readonly RingMember[];
   /** Removes a member that will not come back. */
   forget?(id: string): Promise<void>;
+  collectFacts?(): Promise<readonly MemberFacts[]>;
+}
+
+/** What a member must have in common with the others. */
+export interface MemberFacts {
+  readonly address: string;
+  readonly facts: readonly { readonly name: string; readonly value: string }[];
+  readonly error?: string;
 }
 
 export interface RingMember {

@@ -8,7 +8,11 @@ import { POOL_CHECKS } from "../../cluster/rpc/peer-pool.ts";
 import { readCompatibilityRelease } from "../../config/compatibility.ts";
 import type { LoadedConfig } from "../../config/load.ts";
 import type { Layer } from "../../config/value.ts";
+import { toHex } from "../../lib/bytes/binary-text.ts";
+import { sha256 } from "../../lib/bytes/digest.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
 import { assignOwner, RULER_TAG } from "../../lib/concurrency/scheduler.ts";
+import { pluralize } from "../../lib/text/pluralize.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { INCOMPLETE_RESULTS_METRIC, withoutNotes } from "../../model/warnings.ts";
@@ -57,6 +61,8 @@ export interface RunningRuler {
   readonly ruler: Ruler;
   /** Implements the HTTP routes for listing and editing rules. */
   readonly api: RuleApi;
+  /** Returns the number of rule groups in this ruler's storage, and a hash of them. */
+  summarizeRules(): Promise<string>;
   /** Responds to another ruler's gRPC request for the rules that this one evaluates. */
   listRules(
     tenant: Tenant,
@@ -133,6 +139,11 @@ export async function createEvaluator(
       sendTest: async (tenant) => receiversJson(await ruler.senders.sendTest(tenant)),
       onChange: () => ruler.requestReload(),
     }),
+    summarizeRules: async () => {
+      const groups = (await store.read()).groups.map((group) => JSON.stringify(group)).sort();
+      const hash = toHex(sha256(utf8(groups.join("\n")))).slice(0, 16);
+      return groups.length === 0 ? "none" : `${pluralize(groups.length, "group")} (${hash})`;
+    },
     listRules: async (tenant, request) =>
       request.wantsReceivers
         ? { receivers: await ruler.senders.listReceivers(tenant) }

@@ -14,11 +14,16 @@ import type { HttpSettings, RingMember, RingView, Services } from "../http/servi
 
 const FORGET = parameter("forget", "The member to remove from the ring.");
 const TOKENS = parameter("tokens", "`true` shows tokens.", { type: "boolean" });
+const FACTS = parameter(
+  "facts",
+  "`true` adds what `lokits doctor` compares to the JSON of `/ring`.",
+  { type: "boolean" },
+);
 
 const RING_ROUTE_DOC: RouteDoc = {
   ...MEMBERSHIP_GROUP,
   summary: "Members of a ring, as a page or with `Accept: application/json` as JSON.",
-  parameters: [TOKENS, FORGET],
+  parameters: [TOKENS, FACTS, FORGET],
   responses: {
     200: { text: "The members.", type: "text/html" },
     302: { text: "The member was removed." },
@@ -66,15 +71,17 @@ function unusedRingResponse(reason: string): Response {
   return htmlResponse(`<h1>Ring Status</h1><p>${escapeHtml(reason)}</p>`);
 }
 
-function statusResponse(ring: RingView, request: Request, nowMs: number): Response {
+async function statusResponse(ring: RingView, request: Request, nowMs: number): Promise<Response> {
+  const { searchParams } = parseRequestUrl(request);
   const members = ring.members();
   if (request.headers.get("accept")?.includes("application/json")) {
     // Loki's JSON calls the members "shards".
     const shards = members.map(toMemberJson);
-    const text = JSON.stringify({ shards, now: formatIsoTime(nowMs) });
+    const facts = searchParams.get("facts") === "true" ? await ring.collectFacts?.() : undefined;
+    const text = JSON.stringify({ shards, now: formatIsoTime(nowMs), members: facts });
     return jsonResponse(text, JSON_TYPE.noCharset);
   }
-  const withTokens = parseRequestUrl(request).searchParams.get("tokens") === "true";
+  const withTokens = searchParams.get("tokens") === "true";
   const canForget = ring.forget !== undefined;
   return htmlResponse(renderMembers(members, { canForget, withTokens, nowMs }));
 }
