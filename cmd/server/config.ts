@@ -34,6 +34,7 @@ import { readTextFile } from "../platform/text-file.ts";
 import { BUILD, formatVersion } from "../platform/version.ts";
 import { type ConfiguredStore, openConfigured } from "../stores/store-config.ts";
 import { checkMemberPorts } from "./auth/open-ports.ts";
+import { forgetStoppedPeers } from "./cluster/peer-marker.ts";
 import { linkSplitDirectories } from "./data-directory-migration.ts";
 import { isBegunByLokits } from "./directory-marker.ts";
 import { type ExistingBucket, examineExistingBucket } from "./existing-bucket.ts";
@@ -102,6 +103,8 @@ export async function loadSettings(
     folder: ".",
     enablesDrilldown: true,
     memoryBudgetBytes: chooseBudgetBytes(memoryLimit()),
+    findOwnAddress: async (config) =>
+      await (await import("./cluster/own-address.ts")).findOwnAddress(config),
     check: (config, isReadOnly) => [
       ...findLimitProblems(config),
       ...unsupportedProblems(config, { isReadOnly }),
@@ -157,6 +160,7 @@ export async function loadSettings(
   if (loaded.print) process.stderr.write(`${formatConfigHeading()}${await loaded.text("all")}`);
   if (loaded.logReversed) logReversed(await loaded.text("all"));
   if (verifyOnly) return { ...settings, verifyOnly: true };
+  if (loaded.readOnlyFolder === undefined) await forgetStoppedPeers(loaded.config);
   await readOverrides(settings);
   return await withOpenedStores(settings);
 }

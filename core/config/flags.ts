@@ -15,6 +15,8 @@ export const PROCESS_FLAGS = {
   listen: "HTTP address, such as 0.0.0.0:3100 (default 127.0.0.1:3100)",
   store: "bucket or directory for chunks and index, such as s3://bucket?region=eu-west-1",
   retention: "delete logs older than this, such as 30d, and enable delete requests",
+  join: "the members of a cluster that keeps three copies, such as logs-1,logs-2,logs-3",
+  "secret-file": "file with the secret that the members of a cluster share",
   "read-only": "only query the bucket, such as that of a running Loki; join no cluster",
   "config.file": "configuration file; of a comma-separated list, the first that exists",
   "config.expand-env": "expand environment variables in the configuration file",
@@ -37,6 +39,8 @@ export const VALUE_HINTS: Readonly<Record<string, string>> = {
   listen: "[HOST:]PORT",
   store: "BUCKET",
   retention: "DURATION",
+  join: "HOST[:PORT],...",
+  "secret-file": "FILE",
   "config.file": "FILE",
   "health.url": "URL",
 };
@@ -104,7 +108,8 @@ export function readProgramFlags<Name extends string>(
     if (key !== undefined) layer.set(key.path, parseFlagValue(key, text, layer.get(key.path)));
     else {
       if (isBoolean) checkBoolean(name, text);
-      process[name as Name] = text;
+      const earlier = name === "join" ? process[name as Name] : undefined;
+      process[name as Name] = earlier === undefined ? text : `${earlier},${text}`;
     }
   }
   return { layer, process };

@@ -7,6 +7,7 @@
  * "default server") is added below the file.
  */
 
+import { checkJoinFlag, createMemberLayer, type OwnAddress } from "./cluster-member.ts";
 import { DRILLDOWN_LAYER, inferDefaults, NOTHING_INFERRED } from "./compatibility.ts";
 import { Config } from "./config.ts";
 import { ConfigError, type ConfigProblem } from "./config-error.ts";
@@ -54,6 +55,8 @@ export interface LoadOptions {
   readonly memoryBudgetBytes?: number;
   /** Set if another program may have written that bucket. */
   readonly hasForeignBucket?: boolean;
+  /** Called for a default server that is about to join a cluster, unless its address is configured. */
+  readonly findOwnAddress?: (config: Config) => Promise<OwnAddress>;
   /** Additional validation by higher layers, such as of selectors. */
   readonly check?: (config: Config, isReadOnly: boolean) => readonly string[];
 }
@@ -131,6 +134,12 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
   const defaults = isDefaultServer
     ? buildDefaultServerLayer(explicitLayers, store, options)
     : NO_FILE;
+  const startsMember = isDefaultServer && !verify && !isReadOnly && !isOn(processFlags.health);
+  const memberDefaults = await createMemberLayer(
+    new Config([...explicitLayers, defaults.layer]),
+    explicitLayers,
+    startsMember ? options.findOwnAddress : undefined,
+  );
   const inferred = isDefaultServer
     ? NOTHING_INFERRED
     : inferDefaults(file.layer, overrideLayers, options.nowMs);
@@ -148,7 +157,7 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
     ? `${dataDir || DEFAULT_DATA_DIR}/${READ_ONLY_FOLDER}`
     : undefined;
   const resolveWithFile = (layer: Layer) => {
-    const given = [...overrideLayers, layer, defaults.layer];
+    const given = [...overrideLayers, layer, memberDefaults, defaults.layer];
     return resolveLayers(
       readOnlyFolder ? makeReadOnly(given, readOnlyFolder) : given,
       inferred.layer,
@@ -164,6 +173,8 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
     if (verify) throw createVerifyError(fileName, [...file.problems, ...located], variableWarnings);
     throw new ConfigError("values", problems.join("\n"), located);
   }
+
+  if (processFlags.join !== undefined && !isReadOnly) checkJoinFlag(config, isDefaultServer);
 
   const { memoryBudgetBytes } = options;
   const withMachineLimits = (given: readonly Layer[]) =>

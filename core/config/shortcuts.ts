@@ -1,7 +1,4 @@
-/**
- * Expands the shortcut flags `--data-dir`, `--listen`, `--store` and `--retention` into the
- * configuration keys that they set.
- */
+/** Expands shortcut flags, such as `--data-dir` and `--store`, into the configuration keys that they set. */
 import { quote } from "../lib/go/quote.ts";
 import { ConfigError } from "./config-error.ts";
 import { isScalar, KEYS } from "./keys.ts";
@@ -19,6 +16,11 @@ const SHORTCUTS = {
     "limits_config.retention_period": period,
     "compactor.retention_enabled": "true",
   }),
+  join: (members: string): Settings => ({
+    "memberlist.join_members": members,
+    "ingester.lifecycler.membership": "cluster",
+  }),
+  "secret-file": (path: string): Settings => ({ "cluster_auth.secret_file": path }),
 };
 
 /** Adds the keys of the given shortcuts to a layer. Throws ConfigError if the layer gives one of them another value. */
@@ -34,7 +36,7 @@ export function withShortcuts(
       if (text === "") throw new Error("it is empty");
       for (const [path, setting] of Object.entries(expand(text))) {
         const { type } = KEYS.get(path)!;
-        const value = isScalar(type) ? SCALARS[type].parseFlag(setting) : setting;
+        const value = isScalar(type) ? SCALARS[type].parseFlag(setting) : setting.split(/ *, */);
         if (layer.has(path) && layer.get(path) !== value) throw new Error(`it contradicts ${path}`);
         result.set(path, value);
       }

@@ -28,6 +28,7 @@ Examples:
   lokits serve --collect docker --collect '/var/log/nginx/*.log'
   lokits serve --data-dir /srv/logs --listen 0.0.0.0:3100 --retention 30d
   lokits serve --store 's3://logs?region=eu-west-1'
+  lokits serve --store s3://logs --join logs-1,logs-2,logs-3 --secret-file cluster.secret
   lokits serve -config.file=/etc/loki/config.yaml -config.expand-env
   lokits serve -config.file=/etc/loki/config.yaml --read-only --listen 3200
   lokits serve -config.file=/etc/loki/config.yaml -verify-config`,

@@ -20,8 +20,9 @@ const resolve = (seed: string) => findMembers(seed, systemResolver, DEFAULT_PORT
  */
 export async function resolveSeeds(
   config: Config,
+  seeds = config.list("memberlist.join_members"),
 ): Promise<{ addresses: string[]; failures: unknown[] }> {
-  const results = await Promise.allSettled(config.list("memberlist.join_members").map(resolve));
+  const results = await Promise.allSettled(seeds.map(resolve));
   const addresses = results.flatMap((result) =>
     result.status === "fulfilled" ? result.value : [],
   );

@@ -11,12 +11,13 @@ import { formatHostPort } from "../cluster/member-address.ts";
 import { ruleStorageOpener } from "./rule-storage.ts";
 
 /**
- * Unlike an Alertmanager, a chat does not deduplicate the alerts of several rulers. Folders may
+ * Unlike an Alertmanager, a webhook does not deduplicate the alerts of several rulers. Folders may
  * differ between rulers, so sharding them could leave a rule unevaluated.
  */
 export function isShardedByDefault(config: Config): boolean {
   const hasSharedRing = sharesRings(config) && findRingBackend(config, "ruler") !== undefined;
-  return sendsMessages(config) && hasSharedRing && ruleStorageOpener(config)?.isShared === true;
+  const mustSendOnce = config.isDefaultServer || config.text("ruler.webhook_url") !== "";
+  return mustSendOnce && hasSharedRing && ruleStorageOpener(config)?.isShared === true;
 }
 
 /** Returns this server's own address, if chat messages would otherwise have no link. */

@@ -102,7 +102,7 @@ export const INGESTER: readonly KeyDefinition[] = [
     default: "auto",
     flag: "ingester.membership",
     description:
-      "When the ingester serves alone, without a quorum: until it has had a peer (`auto`), whenever no other is alive (`single`), or never (`cluster`). With `cluster`, it first becomes ready with a quorum, and removes dead members from the ring once their lines are stored",
+      "When the ingester serves alone, without a quorum: until it has had a peer (`auto`), whenever no other is alive (`single`), or never (`cluster`). With `cluster`, it first becomes ready with a quorum, and removes dead members from the ring once their lines are stored. `cluster`, or `single` with `memberlist.join_members`, also brings the defaults of `--join`",
     lokitsOnly: true,
   }),
   setting("lifecycler.readiness_check_ring_health", "bool", {

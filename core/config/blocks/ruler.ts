@@ -139,7 +139,7 @@ export const RULER: readonly KeyDefinition[] = [
     default: "false",
     flag: "ruler.enable-sharding",
     description:
-      "Divides rules among rulers through a ring; otherwise each ruler evaluates all. Unless it is set, a cluster with rules in a bucket and a chat webhook does so",
+      "Divides rules among rulers through a ring; otherwise each ruler evaluates all. Unless it is set, a cluster with rules in a bucket does so if it has a webhook or no `schema_config`",
   }),
   setting("sharding_strategy", "string", {
     default: "default",

@@ -100,11 +100,15 @@ export class PeerHistory {
       this.#lacksPeers = isAlone && !this.isStandalone;
       const isWaiting = this.#lacksPeers && (this.#hadPeers || this.#seeds.isCutOff);
       if (isWaiting && !wasWaiting) {
+        const remedy =
+          this.#membership === "cluster"
+            ? "start the other members"
+            : "to run it alone, set replication_factor to 1";
         this.#logger.log(
           "warn",
           this.#hadPeers
-            ? "this member has had peers and sees none: pushes and queries fail until a quorum is back; to run it alone, set replication_factor to 1"
-            : "this member has reached none of memberlist.join_members: pushes and queries fail until there is a quorum; to run it alone, set replication_factor to 1",
+            ? `this member has had peers and sees none: pushes and queries fail until a quorum is back; ${remedy}`
+            : `this member has reached none of memberlist.join_members: pushes and queries fail until there is a quorum; ${remedy}`,
           this.#hadPeers ? { marker: this.#marker.path } : {},
         );
       }

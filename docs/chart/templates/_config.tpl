@@ -35,15 +35,9 @@ cluster_auth:
 memberlist:
   bind_port: {{ $gossipPort }}
   join_members: ["{{ include "lokits.name" . }}-members.{{ .Release.Namespace }}.svc:{{ $gossipPort }}"]
-  # Pods that start together may not find each other in DNS at first.
-  rejoin_interval: 10s
 common:
   # Loki's charts use this path too, so the directories in their configurations are on the volume.
   path_prefix: /var/loki
-  replication_factor: 3
-  persist_tokens: true
-  ring:
-    kvstore: {store: memberlist}
   {{- if .Values.s3.bucket }}
   storage:
     s3:
@@ -58,8 +52,7 @@ common:
   {{- end }}
 ingester:
   lifecycler:
-    # One failed replica must not keep a restarted one out of the Service.
-    readiness_check_ring_health: false
+    # With join_members, this gives a server the defaults of `--join`, such as three copies.
     membership: {{ .Values.mode }}
   {{- if eq .Values.mode "cluster" }}
   # The grace period, less the shutdown delay and the time to leave the ring. A single pod gives up
@@ -67,7 +60,6 @@ ingester:
   shutdown_flush_timeout: 285s
   {{- end }}
 ruler:
-  enable_sharding: true
   wal: {dir: /var/loki/ruler-wal}
 compactor:
   retention_enabled: true

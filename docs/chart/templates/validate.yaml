@@ -36,3 +36,7 @@
 {{- if and $config.server.http_tls_config (or .Values.serviceMonitor.enabled .Values.grafana.dataSource.enabled) }}
   {{- fail "serviceMonitor and grafana.dataSource do not support server.http_tls_config: end TLS at the ingress, or disable them" }}
 {{- end }}
+
+{{- if regexMatch "^v?0\\.[0-6]\\." (toString .Values.image.tag) }}
+  {{- fail "image.tag is older than 0.7.0, and would keep one copy of each line with this chart: upgrade the image, or use the chart of its release" }}
+{{- end }}

@@ -58,6 +58,9 @@ for (const mode of ["single", "cluster"]) {
     assert.deepEqual(warnings, []);
     assert.equal(config.text("storage_config.aws.bucketnames"), "logs");
     assert.equal(config.text("ingester.lifecycler.membership"), mode);
+    assert.equal(config.number("ingester.lifecycler.ring.replication_factor"), 3);
+    assert.equal(config.text("ruler.ring.kvstore.store"), "memberlist");
+    assert.ok(config.bool("ruler.enable_sharding"));
   });
 }
 
@@ -137,6 +140,7 @@ test("invalid values are rejected with the name of the value", { skip }, () => {
     [{ image: { repository: "" } }, /set image\.repository/],
     [{ ingress: { enabled: true } }, /set ingress\.host/],
     [{ serviceAccount: { create: false } }, /roleArn needs serviceAccount\.create/],
+    [{ image: { tag: "0.6.0" } }, /older than 0\.7\.0/],
     [{ agent: { enabled: true }, structuredConfig: { auth_enabled: true } }, /tenant_id/],
   ];
   for (const [values, message] of cases) assert.throws(() => render(values), message);

@@ -17,7 +17,7 @@ import { codeBlocks, markdownFiles, readPage } from "./pages.ts";
 
 /** Matches what follows `lokits` at the start of a line, after a pipe or after `npx`. */
 const LOKITS_ARGUMENTS = /(?<=(?:^|\| |npx )lokits ).*/gm;
-const SHELL_OPERATOR = /^(#|\|+|&+|>+|<)$/;
+const SHELL_OPERATOR = /^2>$|^(#|\|+|&+|>+|<)$/;
 
 /** The agent and doctor parse flags such as `-config.file` separately from their other flags. */
 const isGoStyleFlag = (word: string) => /^-[a-z.-]{4}/.test(word) && !word.startsWith("--");

@@ -55,6 +55,7 @@ export interface PageSetup {
   readonly after?: string;
   /** Fills in what the reader must supply, such as a webhook's URL. */
   readonly edit?: (script: string) => string;
+  readonly timeoutMs?: number;
 }
 
 /** Returns whether a block is a command that can run without outside services. */
@@ -79,7 +80,7 @@ export function runPage(page: string, setup: PageSetup): Promise<void> {
     ports.set(ALERTMANAGER_PORT, String((receiver.address() as AddressInfo).port));
 
     const script = localize(toScript(blocks, setup), cwd, ports);
-    const { code, trace } = await runBash(script, cwd, `127.0.0.1:${ports.get("3100")}`);
+    const { code, trace } = await runBash(script, cwd, `127.0.0.1:${ports.get("3100")}`, setup);
     receiver.closeAllConnections();
 
     const problems = await compareOutputs(blocks, cwd, ports);
@@ -132,7 +133,12 @@ function localize(script: string, cwd: string, ports: ReadonlyMap<string, string
   return local;
 }
 
-async function runBash(script: string, cwd: string, address: string) {
+async function runBash(
+  script: string,
+  cwd: string,
+  address: string,
+  { timeoutMs = TIMEOUT_MS }: PageSetup,
+) {
   await mkdir(join(cwd, ".output"));
   await mkdir(join(cwd, "bin"));
   await writeFile(join(cwd, "bin/lokits"), `#!/bin/sh\nexec '${program().join("' '")}' "$@"\n`, {
@@ -143,7 +149,7 @@ async function runBash(script: string, cwd: string, address: string) {
   const shell = spawn("bash", ["-c", `${prelude}\n${script}`], {
     cwd,
     detached: true,
-    timeout: TIMEOUT_MS,
+    timeout: timeoutMs,
     stdio: ["ignore", "ignore", "pipe"],
     env: {
       PATH: `${cwd}/bin:${MINIO_DIR}:${process.env["PATH"]}`,

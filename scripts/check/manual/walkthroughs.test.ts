@@ -7,6 +7,7 @@ import { MockDocker } from "../../../cmd/agent/testing/mock-docker.ts";
 import { skipIfMissing } from "../../../cmd/testing/external-programs.ts";
 import { inFolder } from "../../../cmd/testing/process.ts";
 import { WITHOUT_MINIO } from "../../integration/minio.ts";
+import { CLUSTER_PAGE } from "./cluster-page.ts";
 import { codeBlocks, markdownFiles } from "./pages.ts";
 import { isRunnable, MINIO_DIR, type PageSetup, runPage } from "./run-page.ts";
 
@@ -136,21 +137,8 @@ const WALKTHROUGHS: Readonly<Record<string, Walkthrough>> = {
     before: `${SHOP_SERVER}\ncat > shop.yaml <<'END'\n${codeBlocks("docs/alert/alerting.md")[0]!.text}END`,
   },
   "docs/deploy/sizing.md": { before: `${FILES}\n${SHOP_SERVER}` },
-  "docs/deploy/object-storage.md": {
-    before: "mkdir -p /var/lib buckets/logs buckets/new-logs",
-    at: {
-      "compact migrate": `stop_server; rm -r lokits-data\n${SHOP_STORE}\nmv lokits-data /var/lib/lokits`,
-    },
-  },
-  "docs/deploy/cluster.md": {
-    before: "mkdir -p buckets/logs; export LOKITS_INGESTER_MIN_READY_DURATION=0s",
-    // A reader takes longer to type the command than gossip takes to spread.
-    at: {
-      "lokits ring": waitFor(
-        "[ $(curl -s -H 'Accept: application/json' $LOKI_ADDR/ring | grep -o ACTIVE | wc -l) = 3 ]",
-      ),
-    },
-  },
+  "docs/deploy/object-storage.md": { before: "mkdir -p buckets/logs" },
+  "docs/deploy/cluster.md": CLUSTER_PAGE,
   "docs/secure/authentication.md": {
     edit: (script) => typePassword(script).replace("YOUR-PASSWORD", "long-secret"),
   },
