@@ -18,6 +18,7 @@ const SUITES: Readonly<Record<string, () => Promise<readonly Scenario[]>>> = {
     (await import("../stress/agent-ledger.ts")).scenario,
   ],
   faults: async () => [(await import("../stress/cluster-faults.ts")).scenario],
+  growth: async () => [(await import("../stress/growth.ts")).scenario],
   rollout: async () => (await import("../stress/rollout.ts")).ROLLOUT_SCENARIOS,
   takeover: async () => [(await import("../stress/takeover.ts")).scenario],
   files: async () => [(await import("../bench/files.ts")).scenario],
