@@ -3,6 +3,7 @@
  * replaced. A changed checksum of the bytes just before the offset shows that it was
  * truncated, even if it has grown again since.
  */
+import { isUtf8 } from "node:buffer";
 import { closeSync, fstatSync, openSync, readSync, type Stats } from "node:fs";
 import { crc32c } from "../../core/lib/bytes/crc32c.ts";
 import { utf8 } from "../../core/lib/bytes/text.ts";
@@ -59,6 +60,8 @@ export class TailedFile implements FileFingerprint {
   headChecksum = 0;
   /** The offset after the last complete line returned. */
   offset = 0;
+  /** Where the data ended at the last read that reached its end. */
+  dataEnd = 0;
   /** The size at the last poll. */
   size: number;
   /**
@@ -129,8 +132,11 @@ export class TailedFile implements FileFingerprint {
     return hasChanged;
   }
 
-  /** Returns the next complete lines, if any, and optionally a last line that has no newline. */
-  read(includesPartialLine = false): FileBlock | undefined {
+  /**
+   * Returns the next complete lines, if any, and optionally a last line that has no newline. Of a
+   * line that may continue, "whole-characters" leaves an incomplete last character for later.
+   */
+  read(includesPartialLine: boolean | "whole-characters" = false): FileBlock | undefined {
     const start = this.offset;
     // Some bytes before the offset are read again, to verify and update the checksums.
     const overlapBytes = start < HEAD_BYTES ? start : TAIL_BYTES;
@@ -145,6 +151,15 @@ export class TailedFile implements FileFingerprint {
         return undefined;
       }
       let text = buffer.subarray(overlapBytes, bytesRead);
+      // The newline of a line that was returned without one starts no further line.
+      if (findLastLineEnd(buffer.subarray(0, overlapBytes), this.encoding) < overlapBytes) {
+        const next = new TextDecoder(this.encoding).decode(text.subarray(0, 4));
+        const units = /^\r?\n/.exec(next)?.[0].length;
+        if (units !== undefined) {
+          this.seek(start + units * (isUtf16(this.encoding) ? 2 : 1));
+          return this.read(includesPartialLine);
+        }
+      }
       let dataLength = lengthWithoutZeros(text);
       // In UTF-16, the second byte of the last character may be zero.
       if (isUtf16(this.encoding)) dataLength += dataLength % 2;
@@ -161,6 +176,13 @@ export class TailedFile implements FileFingerprint {
       const hasMore = bytesRead === buffer.length && !isPadded;
       let end =
         includesPartialLine && !hasMore ? text.length : findLastLineEnd(text, this.encoding);
+      if (!hasMore) this.dataEnd = start + text.length;
+      if (includesPartialLine === "whole-characters" && end > 0) {
+        const lastStart = findCharacterStart(text, end - 1);
+        if (isUtf16(this.encoding)) end -= end % 2;
+        else if (this.encoding === "utf-8" && !isUtf8(text.subarray(lastStart, end)))
+          end = lastStart;
+      }
       const isLongLine = end === 0 && hasMore;
       if (isLongLine) {
         const canGrowBuffer = !this.#isInLongLine && buffer.length < MAX_LINE_BYTES;
@@ -200,6 +222,11 @@ export class TailedFile implements FileFingerprint {
     }
     this.#lastPaddingScan = { size, dataEnd };
     return dataEnd;
+  }
+
+  /** The modification time at the last poll. */
+  get mtimeMs(): number {
+    return this.#mtimeMs;
   }
 
   /** Whether the open file has been deleted, in which case closing it discards its content. */
@@ -248,6 +275,6 @@ function checksumBytesBefore(bytes: Uint8Array, end: number): number {
 function findCharacterStart(text: Uint8Array, offset: number): number {
   let start = offset;
   // A character has at most three continuation bytes, each of the form 10xxxxxx.
-  while (start > offset - 3 && (text[start]! & 0xc0) === 0x80) start--;
+  while (start > Math.max(0, offset - 3) && (text[start]! & 0xc0) === 0x80) start--;
   return start;
 }

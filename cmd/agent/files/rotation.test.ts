@@ -13,6 +13,7 @@ import {
   symlinkSync,
   truncateSync,
   unlinkSync,
+  utimesSync,
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
@@ -189,3 +190,37 @@ for (const rotation of ["rename", "copy-truncate"]) {
       await expectLines("one", "two", "three");
     }));
 }
+
+for (const encoding of ["utf8", "utf16le"] as const)
+  test(`a last line without a newline is sent once it stays unchanged, in ${encoding}`, () =>
+    withHarness(async ({ logPath, withAgent, runAgentOnce, expectLines }) => {
+      const append = (text: string) => appendFileSync(logPath, text, encoding);
+      const backdate = () => utimesSync(logPath, 1000, 1000);
+      append("\ufeffwhole\nold");
+      // The file ends in the middle of a character.
+      const character = Buffer.from("é", encoding);
+      appendFileSync(logPath, character.subarray(0, 1));
+      backdate();
+      await withAgent(async () => {
+        await expectLines("whole", "old");
+        appendFileSync(logPath, character.subarray(1));
+        append(" rest\nnew");
+        await expectLines("whole", "old", "é rest", "new");
+      });
+      append("\r\n\nlast\n");
+      await runAgentOnce();
+      await expectLines("whole", "old", "é rest", "new", "", "last");
+    }));
+
+test("a line that a program's full buffer has cut waits for its end", () =>
+  withHarness(async ({ logPath, withAgent, expectLines }) => {
+    const start = "x".repeat(4096 - "first\n".length);
+    writeFileSync(logPath, `first\n${start}`);
+    const aMinuteAgo = new Date(Date.now() - 60_000);
+    utimesSync(logPath, aMinuteAgo, aMinuteAgo);
+    await withAgent(async () => {
+      await expectLines("first");
+      appendFileSync(logPath, " end\n");
+      await expectLines("first", `${start} end`);
+    });
+  }));

@@ -331,7 +331,8 @@ export class TailerManager {
 
   #createTailer(name: string, file: TailedFile, targets: readonly FileTarget[]): FileTailer {
     const wasFollowed = this.#savedOffsets.followedNames.has(name);
-    return new FileTailer(name, file, targets, this.#processor, wasFollowed);
+    const deps = { processor: this.#processor, clock: this.#clock };
+    return new FileTailer(name, file, targets, deps, wasFollowed);
   }
 
   #startDraining(tailer: FileTailer): void {

@@ -12,6 +12,7 @@ import { LabelSet } from "../../../core/agent/label-set.ts";
 import { formatRotatedSource, type Position } from "../../../core/agent/positions.ts";
 import type { Destination, EntryProcessor } from "../../../core/agent/processor.ts";
 import { isUtf16 } from "../../../core/lib/text/encoding.ts";
+import { type Clock, toTicksMs } from "../../../core/ports/clock.ts";
 import { splitBlock } from "./block-lines.ts";
 import { IMPORT_SUFFIX } from "./saved-offsets.ts";
 import { checkSparseFile, checkTextFile, HEAD_BYTES } from "./text-check.ts";
@@ -31,6 +32,11 @@ export interface FileTarget extends Destination {
 
 /** A file with more unread bytes than this counts as having a backlog. */
 const BACKLOG_BYTES = 16 << 20;
+/** A last line without a newline is sent once it has been unchanged for this long. */
+const PARTIAL_LINE_MS = 10_000;
+/** A program that writes whole buffers cuts lines anywhere, and has the rest in its memory. */
+const WRITE_BUFFER_BYTES = 4096;
+const BUFFERED_LINE_MS = 600_000;
 
 /** Returns the distinct pairs of job and labels for a file's lines, with `filename` added. */
 export function buildDestinations(name: string, targets: readonly FileTarget[]): Destination[] {
@@ -53,6 +59,9 @@ export class FileTailer implements Reader {
   readonly file: TailedFile;
   targets: readonly FileTarget[];
   readonly #processor: EntryProcessor;
+  readonly #clock: Clock;
+  /** The end of the file's data, and when a line that is unfinished there is sent. */
+  #lastLine = { end: 0, dueMs: Infinity };
   /** False until the file has content that shows it to be text. */
   #isText = false;
   #destinations: readonly Destination[] | undefined;
@@ -81,13 +90,14 @@ export class FileTailer implements Reader {
     name: string,
     file: TailedFile,
     targets: readonly FileTarget[],
-    processor: EntryProcessor,
+    { processor, clock }: { processor: EntryProcessor; clock: Clock },
     wasFollowed: boolean,
   ) {
     this.name = name;
     this.file = file;
     this.targets = targets;
     this.#processor = processor;
+    this.#clock = clock;
     this.#timeBacklog = targets[0]?.job.collector?.timeBacklog(name, wasFollowed);
     this.#importEnd = this.#timeBacklog === undefined || wasFollowed ? 0 : Infinity;
   }
@@ -149,13 +159,17 @@ export class FileTailer implements Reader {
 
   /**
    * Processes and returns the next block of lines, or returns undefined if there is none. With
-   * `includePartialLine`, a final line without a newline is included. Throws I/O errors and NotTextError.
+   * `includePartialLine`, a final line without a newline is included at once. Throws I/O errors and NotTextError.
    */
   read(includePartialLine = false): FileBlock | undefined {
     const { file } = this;
     const hasNewData = file.poll() || (includePartialLine && file.size > file.offset);
     let block = hasNewData && this.#checkText() ? file.read(includePartialLine) : undefined;
     if (block !== undefined) block = this.#processBlock(block);
+    if (!block?.hasMore && this.#isLastLineDue()) {
+      const partial = file.read("whole-characters");
+      if (partial !== undefined) block = this.#processBlock(partial);
+    }
     const endsImport = this.#importEnd === Infinity && !block?.hasMore;
     if (endsImport) this.#importEnd = file.offset;
     // An empty file gets a position too, because it may be filled and rotated while the agent is
@@ -170,6 +184,22 @@ export class FileTailer implements Reader {
   savePosition(): void {
     this.#processor.recordPosition(this.source, this.position);
     this.#isSaved = true;
+  }
+
+  #isLastLineDue(): boolean {
+    const { dataEnd: end, offset, mtimeMs, size, status } = this.file;
+    if (end !== this.#lastLine.end) {
+      const isBuffered = [end, end - this.#lastLine.end].some(
+        (bytes) => bytes % WRITE_BUFFER_BYTES === 0,
+      );
+      // An old file is imported whole. Writes to a preallocated one may not change its time.
+      const changeMs =
+        this.hasCaughtUp || end < size ? this.#clock.ticksMs() : toTicksMs(this.#clock, mtimeMs);
+      this.#lastLine = { end, dueMs: changeMs + (isBuffered ? BUFFERED_LINE_MS : PARTIAL_LINE_MS) };
+    }
+    // A closed file may have left its path.
+    const isReadable = status === "same" || (status !== "truncated" && !this.file.isClosed);
+    return offset < end && isReadable && this.#clock.ticksMs() >= this.#lastLine.dueMs;
   }
 
   /** Returns false while the file is empty and nothing has been read from it. */
