@@ -3,9 +3,10 @@
  * and for the `loki_push_api` source.
  */
 
+import { getPeerAddress, listenTls } from "../../adapters/runtime/bun/serve-tls.ts";
 import { asMillis, asString } from "../../core/agent/config/values.ts";
 import type { Item } from "../../core/config/value.ts";
-import type { HttpListener } from "../../core/ports/http-server.ts";
+import type { Connections, HttpListener } from "../../core/ports/http-server.ts";
 import type { Logger } from "../../core/ports/logger.ts";
 import { listen } from "../platform/listen.ts";
 import { readTextFile } from "../platform/text-file.ts";
@@ -13,8 +14,12 @@ import { isTlsEnabled, readListenerTls } from "../server/auth/listener-tls.ts";
 import { detectWildcardHost } from "../server/cluster/member-address.ts";
 import { errorMessage } from "./sources/source.ts";
 
-/** `path` excludes the server's path prefix. */
-export type RequestHandler = (request: Request, path: string) => Response | Promise<Response>;
+/** `path` excludes the server's path prefix. `peer` is the client's IP address. */
+export type RequestHandler = (
+  request: Request,
+  path: string,
+  peer: string,
+) => Response | Promise<Response>;
 
 const CLIENT_AUTH = ["", "NoClientCert", "VerifyClientCertIfGiven", "RequireAndVerifyClientCert"];
 
@@ -38,20 +43,18 @@ export async function openListener(
     idleMs: asMillis(settings["server.http_server_idle_timeout"]),
     writeMs: asMillis(settings["server.http_server_write_timeout"]),
     failed: (error: Error) => logger.log("error", "request failed", { err: error }),
-    fetch: (request: Request) => {
+    fetch: (request: Request, env: Connections) => {
       const { pathname } = new URL(request.url, "http://localhost");
       // The path keeps the prefix's last slash. A request outside the prefix gets an empty path.
-      return handle(request, pathname.startsWith(prefix) ? pathname.slice(prefix.length - 1) : "");
+      const path = pathname.startsWith(prefix) ? pathname.slice(prefix.length - 1) : "";
+      return handle(request, path, getPeerAddress(request, env) ?? "");
     },
   };
   const tls = isTlsEnabled(config) ? await readListenerTls(config, readTextFile) : undefined;
   try {
     const listening = await (tls === undefined
       ? listen(options)
-      : (await import("../../adapters/runtime/bun/serve-tls.ts")).listenTls(
-          { ...options, tls },
-          listen,
-        ));
+      : listenTls({ ...options, tls }, listen));
     logger.log("info", "server listening on addresses", { http: listening.url });
     return listening;
   } catch (error) {
