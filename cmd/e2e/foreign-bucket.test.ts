@@ -166,3 +166,25 @@ test("query --store hides the lines of a request that Loki has not processed yet
     const { stdout } = await lokits(["query", '{app="a"}', ...location, "-o", "raw"], { cwd });
     assert.equal(stdout, `${time} other\n`);
   }));
+
+test("a first period waits for confirmation if the store has lines, unless it applied from the start", () =>
+  inFolder(async (cwd) => {
+    const withoutPass = "-compactor.compaction-interval=1h";
+    const compact = () => lokits(["compact", "--store=bucket", "--retention=2d"], { cwd });
+    const stdin = "2023-10-28T12:00:00Z line\n";
+    const startAndStore = (...args: string[]) =>
+      withServer(cwd, [withoutPass, ...args], async (server) => {
+        await until("it is recorded", () => existsSync(join(cwd, "bucket/lokits/retention.json")));
+        await storeLine(server);
+      });
+    for (const [fill, code] of [
+      [() => lokits(["ingest", "--store=bucket", "--label=app=a", "-"], { cwd, stdin }), 4],
+      [() => startAndStore(), 4],
+      [() => startAndStore("--retention=2d"), 0],
+    ] as const) {
+      for (const name of ["bucket", "lokits-data"])
+        rmSync(join(cwd, name), { recursive: true, force: true });
+      await fill();
+      assert.equal((await compact()).code, code);
+    }
+  }));

@@ -14,7 +14,11 @@ import {
   RETENTION_POLICY_KEY,
   STATE_PREFIX,
 } from "../../core/storage/compactor/keys.ts";
-import { requireConfirmation } from "../../core/storage/compactor/retention-policy.ts";
+import type { PassOptions } from "../../core/storage/compactor/pass.ts";
+import {
+  recordFirstPolicy,
+  requireConfirmation,
+} from "../../core/storage/compactor/retention-policy.ts";
 import { IDENTITY_PREFIX } from "../../core/storage/store/identity.ts";
 import { NEW_SCHEMA } from "../../core/storage/store/index/discover-schema.ts";
 import { listSegments } from "../../core/storage/store/segments/files.ts";
@@ -128,14 +132,18 @@ async function findIndexPrefix(objects: ObjectStore): Promise<string | undefined
 }
 
 /**
- * Makes retention wait for confirmation in the stores that another program wrote. Call it before a
- * compactor's first work, which leaves no sign of who wrote them.
+ * Makes the first retention period wait for confirmation if the stores already have lines. Call it
+ * before a compactor's first work.
  */
-export async function protectForeignData(locations: readonly IndexPlace[]): Promise<void> {
-  for (const location of locations) {
-    const { objects } = location;
-    if (!(await isCompactedByLokits(objects)) && !(await isWrittenByLokits(location)))
-      await requireConfirmation(objects);
+export async function protectExistingData(options: PassOptions): Promise<void> {
+  const { locations, retention, tenantLimits } = options;
+  for (const objects of new Set(locations.map(({ objects }) => objects))) {
+    if ((await objects.get(RETENTION_POLICY_KEY)) !== undefined) continue;
+    const tables = await Promise.all(
+      locations.map(({ store, prefix }) => listTables(store, prefix)),
+    );
+    if (tables.flat().length > 0) await requireConfirmation(objects);
+    else await recordFirstPolicy(objects, retention, tenantLimits);
   }
 }
 

@@ -55,7 +55,9 @@ test("compact applies retention, requires --confirm to shorten it, and reports w
     assert.equal(dryRun.code, 0, dryRun.stderr);
     assert.equal(JSON.parse(dryRun.stdout).retention.losses.total.lines, 1);
     assert.equal((await remainingLines()).length, 3);
-    const applied = await compact();
+    assert.equal((await compact()).code, 4, "the first period needs a confirmation too");
+    assert.equal((await remainingLines()).length, 3);
+    const applied = await compact("--confirm");
     assert.equal(applied.code, 0, applied.stderr);
     assert.match(applied.stdout, /retention: 1 line, .* removed\n {2}tenant fake: 1 line/);
     assert.match(applied.stderr, /msg="finished compacting table" table-name=index_/);

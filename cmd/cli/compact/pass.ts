@@ -27,7 +27,7 @@ import {
 } from "../../server/compactor/deletes.ts";
 import { createCliFlushBarrier } from "../../server/compactor/flush-barrier.ts";
 import { buildCheckedSettings } from "../../server/config.ts";
-import { protectForeignData } from "../../stores/bucket-origin.ts";
+import { protectExistingData } from "../../stores/bucket-origin.ts";
 import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
 import { createServerBuckets, openWritableBuckets } from "../../stores/open-buckets.ts";
 import { createCliSegmentSettings } from "../../stores/segment-settings.ts";
@@ -177,7 +177,7 @@ export async function runWithLease<T>(
   options: LeasedOptions,
   work: (passOptions: PassOptions) => Promise<T>,
 ): Promise<T | undefined> {
-  await protectForeignData(options.locations);
+  await protectExistingData(options);
   let result: T | undefined;
   const leaseOptions = { ...options, holder: createLeaseHolderId() };
   const otherLease = await withLease(leaseOptions, async (passOptions) => {

@@ -10,7 +10,7 @@ import { getRetentionRules } from "../../../core/storage/deletes/retention-cutof
 import {
   inspectBucket,
   isCompactedByLokits,
-  protectForeignData,
+  protectExistingData,
   readOrigin,
 } from "../../stores/bucket-origin.ts";
 import type { PeriodStore } from "../../stores/store-config.ts";
@@ -45,7 +45,7 @@ export function createTakeoverCheck(
       }
       owner = "lokits";
     }
-    if (!isProtected) await protectForeignData(options.locations);
+    if (!isProtected) await protectExistingData(options);
     isProtected = true;
     return true;
   };

@@ -232,6 +232,15 @@ export async function requireConfirmation(store: ObjectStore): Promise<void> {
   await writeAppliedPolicy(store, KEEP_ALL_POLICY);
 }
 
+/** Records the policy of a bucket without lines, so that a change before its first pass is noticed. */
+export async function recordFirstPolicy(
+  store: ObjectStore,
+  configured: ConfiguredRetention,
+  limits: LimitsProvider,
+): Promise<void> {
+  await writeAppliedPolicy(store, copyPolicy([], { ...configured, confirmsOnce: false }, limits));
+}
+
 export interface PolicyInForceDeps {
   readonly objects: ObjectStore;
   readonly clock: Clock;
@@ -279,8 +288,8 @@ export async function readPolicyInForce(
 }
 
 // Stores the last applied retention policy in the bucket, so that a shortened period cannot delete
-// data without confirmation. A bucket with no record accepts the configured policy, so one that
-// another program wrote gets a record before its first pass.
+// data without confirmation. A bucket with no record accepts the configured policy, so each gets a
+// record when a compactor first opens it.
 
 interface AppliedPolicy {
   /** The rules of tenants that had data or overrides. */
