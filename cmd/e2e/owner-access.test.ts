@@ -94,29 +94,28 @@ test(
         assert.match(await readFirstTailFrame(url, {}), /pushed/);
         assert.equal((await sendRequest(url + QUERY_PATH, { headers: PROXIED })).status, 401);
         const response = await fetch(findLink(server), { redirect: "manual" });
-        assert.deepEqual([response.status, response.headers.get("set-cookie")], [303, null]);
+        assert.deepEqual([response.status, response.headers.get("location")], [303, "../"]);
       }),
     ),
 );
 
-test("the printed link gives a cookie that outlasts a restart, while the link does not", () =>
+test("the printed link gives a key that outlasts a restart, while the link does not", () =>
   inFolder(async (cwd) => {
     const open = (link: string) => fetch(link, { redirect: "manual", headers: PROXIED });
-    let [cookie, oldKey] = ["", ""];
+    let [browserKey, oldKey] = ["", ""];
     await withCollector(cwd, async (server) => {
       assert.ok(!server.log().includes(readToken(cwd)));
       assert.equal(statSync(join(cwd, "data/collect/token")).mode & 0o777, 0o600);
       oldKey = new URL(findLink(server)).search;
       const { status, headers } = await open(findLink(server));
-      assert.deepEqual([status, headers.get("location")], [303, "../"]);
-      assert.match(headers.get("set-cookie")!, /HttpOnly; SameSite=Strict/);
-      cookie = headers.get("set-cookie")!.split(";")[0]!;
+      assert.deepEqual([status, headers.get("set-cookie")], [303, null]);
+      browserKey = /^\.\.\/#key=(\w+)$/.exec(headers.get("location")!)![1]!;
     });
     await withCollector(cwd, async ({ url }) => {
-      const read = (cookie: string) =>
-        sendRequest(url + QUERY_PATH, { headers: { ...PROXIED, cookie } });
-      assert.match((await read(cookie)).text, /hunter2/);
-      assert.equal((await read(`${cookie}0`)).status, 401);
+      const read = (key: string) =>
+        sendRequest(url + QUERY_PATH, { headers: PROXIED, authorization: bearer(key) });
+      assert.match((await read(browserKey)).text, /hunter2/);
+      assert.equal((await read(`${browserKey}0`)).status, 401);
       assert.equal((await open(`${url}/auth/link${oldKey}`)).status, 403);
     });
   }));

@@ -2,7 +2,7 @@
  * Recognizes the owner of a server that collects logs and has no `auth` block. There are two
  * generated credentials, so that the one that is printed is short-lived:
  * - The lasting token is in `collect/token` in the data directory. Grafana sends it, and the
- *   browser's cookie is derived from it.
+ *   browser's key is derived from it.
  * - The token of this run is in the printed link, and in the file where commands find it.
  *
  * On Linux, a connection of the server's own account needs neither.
@@ -10,7 +10,6 @@
 
 import { createHash, timingSafeEqual } from "node:crypto";
 import { dirname } from "node:path";
-import { parse, serialize } from "hono/utils/cookie";
 import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
 import { getPeer } from "../../../adapters/runtime/bun/serve-tls.ts";
 import type { Config } from "../../../core/config/config.ts";
@@ -32,13 +31,12 @@ import { RpcCaller } from "./rpc-caller.ts";
 import { isFromOwnAccount } from "./socket-owner.ts";
 
 const LINK_PATH = "/auth/link";
-const COOKIE_SECONDS = 30 * 24 * 3600;
 
 export class OwnerAccess implements Owner {
   readonly refusal: string;
   readonly #lastingToken: string;
   readonly #runToken = generateToken();
-  readonly #cookie: { readonly name: string; readonly value: string };
+  readonly #browserKey: string;
   #url: URL | undefined;
 
   static async open(config: Config): Promise<OwnerAccess> {
@@ -49,9 +47,7 @@ export class OwnerAccess implements Owner {
 
   private constructor(token: string, path: string) {
     this.#lastingToken = token;
-    // Servers on different ports of one host share their cookies, so each needs its own name.
-    const name = `lokits_owner_${digest(`name ${token}`).toString("hex", 0, 4)}`;
-    this.#cookie = { name, value: digest(`cookie ${token}`).toString("hex") };
+    this.#browserKey = digest(`browser ${token}`).toString("hex");
     this.refusal =
       "collected logs are private to the account that runs the server: use that account (sudo for a service), " +
       `open the link that the server printed at its start, or send the bearer token in ${path}\n`;
@@ -81,11 +77,9 @@ export class OwnerAccess implements Owner {
     // The gRPC port has its own authentication, or `cluster_auth.mode` declares it open.
     if (env instanceof RpcCaller) return true;
     const presented = parseAuthorization(request.headers.get("authorization"));
-    const tokens = [this.#lastingToken, this.#runToken];
+    const tokens = [this.#lastingToken, this.#runToken, this.#browserKey];
     if (presented.kind === "bearer" && tokens.some((token) => isEqual(token, presented.token)))
       return true;
-    const { name, value } = this.#cookie;
-    if (isEqual(value, parse(request.headers.get("cookie") ?? "", name)[name] ?? "")) return true;
     return await this.#isOwnAccount(request, env);
   }
 
@@ -93,7 +87,8 @@ export class OwnerAccess implements Owner {
     return route(["GET"], LINK_PATH, (call) => this.#followLink(call), {
       ...PUBLIC_GROUP,
       isExtension: true,
-      summary: "With `--collect`, exchanges the key of the printed link for a cookie.",
+      summary:
+        "With `--collect`, exchanges the key of the printed link for one that the web UI keeps.",
       parameters: [parameter("key", "The key of this run.", { required: true })],
       responses: {
         303: { text: "Leads to the web UI." },
@@ -104,18 +99,11 @@ export class OwnerAccess implements Owner {
 
   async #followLink({ request, env }: RouteCall): Promise<Response> {
     const headers = new Headers({ Location: "../", "Cache-Control": "no-store" });
-    // A browser sends a cookie to all ports of the host, so it gets none unless it needs one.
     if (await this.hasSent(request, env)) return new Response(null, { status: 303, headers });
     if (!isEqual(this.#runToken, parseRequestUrl(request).searchParams.get("key") ?? ""))
       return textResponse(403, "this link has expired: open the one of the server's last start\n");
-    const cookie = serialize(this.#cookie.name, this.#cookie.value, {
-      path: "/",
-      httpOnly: true,
-      sameSite: "Strict",
-      secure: this.#url?.protocol === "https:",
-      maxAge: COOKIE_SECONDS,
-    });
-    headers.set("Set-Cookie", cookie);
+    // A cookie would also go to other accounts' servers on this host, whatever their ports.
+    headers.set("Location", `../#key=${this.#browserKey}`);
     return new Response(null, { status: 303, headers });
   }
 

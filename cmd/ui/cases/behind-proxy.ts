@@ -79,6 +79,7 @@ uiTest(
       // Sign in as ann, who starts in the tenant "shop".
       await user.visit(proxyUrl);
       assert.equal(await page.evaluate(() => isSecureContext), false);
+      await user.activate(page.getByText("Stay signed in"));
       await user.fill("Name", "ann");
       await user.fill("Password", "wrong", "Enter");
       await user.waitForText("Invalid name or password");
@@ -138,7 +139,7 @@ uiTest(
 );
 
 uiTest(
-  "a token lasts across reloads and tabs until the user signs out",
+  "a token is kept only on request, and then lasts across reloads and tabs until the user signs out",
   async ({ page, user }) => {
     const sha256 = createHash("sha256").update(TOKEN).digest("hex");
     const server = await startUiServer(
@@ -146,6 +147,12 @@ uiTest(
     );
     try {
       await user.visit(server.url);
+      await user.fill("Token", TOKEN, "Enter");
+      await user.waitForText("reader · shop");
+      const stored = await page.evaluate(() => JSON.stringify([sessionStorage, localStorage]));
+      assert.ok(!stored.includes(TOKEN));
+      await page.reload();
+      await user.activate(page.getByText("Stay signed in"));
       await user.fill("Token", TOKEN, "Enter");
       await user.waitForText("reader · shop");
       await page.reload();

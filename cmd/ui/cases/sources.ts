@@ -37,3 +37,28 @@ uiTest(
     }),
   { usesNewTab: true },
 );
+
+uiTest(
+  "the printed link signs a browser in for later visits, without a cookie",
+  ({ page, user }) =>
+    inFolder(async (cwd) => {
+      const server = await startServer(["--collect=./*.log"], { cwd });
+      try {
+        // With this header, the server does not trust the account that runs the browser.
+        await page.context().setExtraHTTPHeaders({ "X-Real-IP": "127.0.0.1" });
+        await user.visit(server.url);
+        await user.waitForText("Sign in to");
+        await page.goto(/http\S+key=\w+/.exec(server.log())![0]);
+        await user.waitForText("no file matches", ".collected");
+        assert.doesNotMatch(page.url(), /key=/);
+        assert.deepEqual(await page.context().cookies(), []);
+        await page.evaluate(() => sessionStorage.clear());
+        await user.visit(server.url);
+        await user.waitForText("no file matches", ".collected");
+      } finally {
+        await user.leave();
+        await server.stop("SIGKILL");
+      }
+    }),
+  { usesNewTab: true, expectedErrors: /status of 401/ },
+);

@@ -15,6 +15,7 @@ import {
 } from "../state/credentials.ts";
 import { clearHistory } from "../state/history.ts";
 import { loadView } from "../state/load-view.ts";
+import { persistedBoolean } from "../state/local-storage.ts";
 import { saveViewForLogin } from "../state/login-return.ts";
 import { session } from "../state/session.ts";
 import { isTenant } from "../state/url-fragment.ts";
@@ -64,9 +65,11 @@ function SingleSignOn() {
   );
 }
 
+/** It is off at first, because other pages of the same origin can read what the tab stores. */
+const staysSignedIn = persistedBoolean("stay-signed-in", false);
+
 function CredentialsForm() {
   const method = useSignal<"Password" | "Token">(acceptsPasswords.value ? "Password" : "Token");
-  const staysSignedIn = useSignal(true);
   const errorText = useSignal("");
   const submit = async (field: (name: string) => string) => {
     const isToken = method.value === "Token";

@@ -6,6 +6,7 @@
 import {
   acceptsPasswords,
   credentials,
+  forgetLinkKey,
   needsSignIn,
   offersSingleSignOn,
   retryAfterSeconds,
@@ -66,6 +67,7 @@ export async function apiFetch(path: string, options: RequestOptions = {}): Prom
     acceptsPasswords.value = !response.headers.get("www-authenticate")?.startsWith("Bearer");
     offersSingleSignOn.value = response.headers.has("x-lokits-login");
     needsSignIn.value = text.includes("no org id") ? "tenant" : "credentials";
+    if (needsSignIn.value === "credentials") forgetLinkKey();
   }
   if (response.status === 429) {
     retryAfterSeconds.value = Number(response.headers.get("retry-after") ?? 0);

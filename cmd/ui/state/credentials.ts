@@ -5,9 +5,11 @@
 import { signal } from "@preact/signals";
 
 const KEY = "lokits.authorization";
+/** The key from the link that `serve --collect` prints. Unlike a cookie, it stays with this port. */
+const LINK_KEY = "lokits.link";
 
 /** The value of the `Authorization` header, or "" if the user is not signed in. */
-export const credentials = signal(loadCredentials());
+export const credentials = signal(loadCredentials() || loadLinkKey());
 /** What the server requires before it serves requests: credentials, a tenant, or nothing (""). */
 export const needsSignIn = signal<"" | "credentials" | "tenant">("");
 /** Whether the last 401 response said that the server has an OpenID Connect provider. */
@@ -57,11 +59,32 @@ export function storeCredentials(
   { staysSignedIn }: { staysSignedIn: boolean },
 ): void {
   credentials.value = header;
+  forgetLinkKey();
   try {
     if (staysSignedIn && header !== "") sessionStorage.setItem(KEY, header);
     else sessionStorage.removeItem(KEY);
   } catch {
     // Without storage, the credentials last until the page is closed.
+  }
+}
+
+function loadLinkKey(): string {
+  let key = /^#key=(\w+)$/.exec(location.hash)?.[1];
+  if (key) history.replaceState(null, "", location.pathname);
+  try {
+    if (key) localStorage.setItem(LINK_KEY, key);
+    key ??= localStorage.getItem(LINK_KEY) ?? "";
+  } catch {
+    // Without storage, the key lasts until the page is closed.
+  }
+  return key ? `Bearer ${key}` : "";
+}
+
+export function forgetLinkKey(): void {
+  try {
+    localStorage.removeItem(LINK_KEY);
+  } catch {
+    // Without storage, nothing was saved.
   }
 }
 
