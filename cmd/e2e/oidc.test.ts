@@ -202,3 +202,19 @@ test("the doctor reports whether the provider responds", async () => {
   isUp = false;
   assert.match(await check(), /"error".*cannot be loaded/);
 });
+
+test("a session that has signed out is rejected after a restart", async () => {
+  using provider = startProvider();
+  await using cluster = await inProcessCluster(["all"], {
+    auth: createAuthBlock(provider.url.origin),
+  });
+  let url = await cluster.start("all");
+  const [ended, other] = [await logIn(url), await logIn(url)].map((response) => ({
+    headers: { Cookie: getFirstCookie(response), "X-Requested-With": "lokits" },
+  }));
+  await fetch(`${url}/auth/logout`, { method: "POST", ...ended });
+  await cluster.stop("all");
+  url = await cluster.start("all");
+  assert.equal((await fetch(`${url}/loki/api/v1/session`, ended)).status, 401);
+  assert.equal((await fetch(`${url}/loki/api/v1/session`, other)).status, 200);
+});

@@ -86,6 +86,7 @@ export async function startHttpServer(
   const query = deps.frontend ?? querier;
   const listener = await prepareHttpListener(config, {
     tenants: settings.http,
+    objects: settings.storage.stores.at(-1)!.objects,
     logger,
     meter: metrics,
     signal,

@@ -19,6 +19,7 @@ import { isLoopback, parseNetwork } from "../../../core/lib/net/addresses.ts";
 import type { HttpListener, ListenOptions } from "../../../core/ports/http-server.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
+import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { Authenticator } from "../../../core/server/auth/authenticate.ts";
 import { FileReloader, type ReloadDeps, reloadEvery } from "../../../core/server/auth/reload.ts";
 import { Throttle } from "../../../core/server/auth/throttle.ts";
@@ -46,6 +47,8 @@ import { RpcCaller } from "./rpc-caller.ts";
 
 export interface HttpListenerDeps {
   readonly tenants: TenantSettings;
+  /** The store through which replicas share sign-outs. */
+  readonly objects: ObjectStore;
   readonly logger: Logger;
   readonly meter: Meter;
   /** Stops the reloading of files. */
@@ -84,7 +87,7 @@ export async function prepareHttpListener(
   const authenticator = hasAuthentication(config)
     ? await openAuthenticator(config, reloadDeps, reloaders)
     : undefined;
-  const oidc = await openOidc(config);
+  const oidc = await openOidc(config, deps);
   const memberAuth = await getClusterAuth(config);
   const owner = isOwnerOnly(config) ? await OwnerAccess.open(config) : undefined;
   const authMiddleware = createAuthMiddleware({

@@ -4,8 +4,12 @@ import { readFile } from "node:fs/promises";
 import { fetchBounded } from "../../../adapters/jwt/bounded-fetch.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { acceptsOidc } from "../../../core/config/validate-auth.ts";
+import { VolatileObjectStore } from "../../../core/lib/in-memory/object-store.ts";
 import type { OidcClient } from "../../../core/ports/authentication.ts";
+import { type Logger, NOOP_LOGGER } from "../../../core/ports/logger.ts";
+import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { EncryptedCookies } from "../../../core/server/auth/encrypted-cookies.ts";
+import { EndedSessions } from "../../../core/server/auth/ended-sessions.ts";
 import { needsUserInfo } from "../../../core/server/auth/login-claims.ts";
 import { type SessionSettings, Sessions } from "../../../core/server/auth/sessions.ts";
 import type { LoginRouteDeps } from "../../../core/server/routes/login-routes.ts";
@@ -15,6 +19,8 @@ import { runtime } from "../../platform/runtime.ts";
 import { readGroups, readPermission } from "./credentials.ts";
 
 const MIN_SESSION_SECRET_LENGTH = 32;
+/** For callers that only check the settings, and so have no sessions. */
+const CHECK_ONLY = { objects: new VolatileObjectStore(), logger: NOOP_LOGGER };
 
 /**
  * Reads the settings and secrets, or returns undefined if no provider is configured. The client
@@ -22,6 +28,7 @@ const MIN_SESSION_SECRET_LENGTH = 32;
  */
 export async function openOidc(
   config: Config,
+  deps: { readonly objects: ObjectStore; readonly logger: Logger } = CHECK_ONLY,
 ): Promise<Omit<LoginRouteDeps, "logger" | "meter"> | undefined> {
   if (!acceptsOidc(config)) return undefined;
   const settings = readSessionSettings(config);
@@ -42,7 +49,9 @@ export async function openOidc(
     });
     return client;
   };
-  return { uiUrl: settings.uiUrl, cookies, sessions: new Sessions(settings, cookies), getClient };
+  const ended = new EndedSessions({ ...deps, clock: runtime.clock });
+  const sessions = new Sessions(settings, cookies, ended);
+  return { uiUrl: settings.uiUrl, cookies, sessions, getClient };
 }
 
 function readSessionSettings(config: Config): SessionSettings {

@@ -48,6 +48,7 @@ export async function startGateway(settings: AppSettings): Promise<App> {
   const { signal } = shutdown;
   const listener = await prepareHttpListener(config, {
     tenants: settings.http,
+    objects: settings.storage.stores.at(-1)!.objects,
     logger,
     meter,
     signal,

@@ -57,7 +57,14 @@ export class EncryptedCookies {
   }
 
   /** Returns undefined if the request's cookie is missing, expired or not authentic. */
-  async read<T>({ headers }: Pick<Request, "headers">, name: string): Promise<T | undefined> {
+  async read<T>(request: Pick<Request, "headers">, name: string): Promise<T | undefined> {
+    return (await this.readPayload<T>(request, name))?.value;
+  }
+
+  async readPayload<T>(
+    { headers }: Pick<Request, "headers">,
+    name: string,
+  ): Promise<Payload<T> | undefined> {
     const prefix = `${this.#fullName(name)}=`;
     const cookies = headers.get("cookie")?.split(/; */) ?? [];
     const text = cookies.find((cookie) => cookie.startsWith(prefix))?.slice(prefix.length) ?? "";
@@ -67,8 +74,8 @@ export class EncryptedCookies {
       .decrypt(this.#cipher(name, iv), await this.#key, ciphertext)
       .catch(() => undefined);
     if (plaintext === undefined) return undefined;
-    const { value, expiresMs }: Payload<T> = JSON.parse(fromUtf8(new Uint8Array(plaintext)));
-    return this.#clock.nowMs() < expiresMs ? value : undefined;
+    const payload: Payload<T> = JSON.parse(fromUtf8(new Uint8Array(plaintext)));
+    return this.#clock.nowMs() < payload.expiresMs ? payload : undefined;
   }
 
   /** Lists the request's cookies whose names have the prefix. Browsers send the oldest first. */

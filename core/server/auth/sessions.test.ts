@@ -1,8 +1,13 @@
 /** Tests when a session cookie authenticates a request. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Unavailable } from "../../model/errors.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { SimClock } from "../../sim/clock.ts";
+import { MemoryObjectStore } from "../../sim/store.ts";
+import { listKeys } from "../../storage/store/objects/list-keys.ts";
 import { EncryptedCookies } from "./encrypted-cookies.ts";
+import { EndedSessions } from "./ended-sessions.ts";
 import { Sessions } from "./sessions.ts";
 
 const ORIGIN = "https://logs.example.org";
@@ -10,9 +15,15 @@ const DURATION_MS = 60_000;
 const NO_PERMISSION = { read: [], write: [], admin: [] };
 const SAME_ORIGIN: Record<string, string> = { "Sec-Fetch-Site": "same-origin" };
 
-function createSessions({ secret = "secret", url = ORIGIN, group = "team", nowMs = 0 } = {}) {
+function createSessions({
+  secret = "secret",
+  url = ORIGIN,
+  group = "team",
+  nowMs = 0,
+  objects = new MemoryObjectStore(),
+  clock = Object.assign(new SimClock(), { nowMs: () => nowMs }),
+} = {}) {
   const uiUrl = new URL(url);
-  const clock = Object.assign(new SimClock(), { nowMs: () => nowMs });
   const groups = [{ ...NO_PERMISSION, name: group, read: ["shop"] }];
   const settings = {
     uiUrl,
@@ -24,7 +35,8 @@ function createSessions({ secret = "secret", url = ORIGIN, group = "team", nowMs
     base: NO_PERMISSION,
     groups,
   };
-  return new Sessions(settings, new EncryptedCookies(secret, uiUrl, clock));
+  const ended = new EndedSessions({ objects, clock, logger: NOOP_LOGGER });
+  return new Sessions(settings, new EncryptedCookies(secret, uiUrl, clock), ended);
 }
 
 async function issueCookie(): Promise<string> {
@@ -85,4 +97,32 @@ test("a session cookie is ignored on requests and WebSockets from other origins"
       JSON.stringify(headers),
     );
   }
+});
+
+test("a sign-out reaches other replicas, also after an outage, and its record expires", async () => {
+  let nowMs = 0;
+  const clock = Object.assign(new SimClock(), { nowMs: () => nowMs, ticksMs: () => nowMs });
+  const objects = new MemoryObjectStore();
+  const [one, other] = [createSessions({ objects, clock }), createSessions({ objects, clock })];
+  const end = (cookie: string) =>
+    one.end(new Request(ORIGIN, { headers: { ...SAME_ORIGIN, Cookie: cookie } }));
+  const [first, second] = [await issueCookie(), await issueCookie()];
+  assert.equal(await accepts(other, first), true);
+  await end(first);
+  nowMs += 5000;
+  assert.deepEqual([await accepts(other, first), await accepts(other, second)], [false, true]);
+
+  const { list } = objects;
+  objects.list = () => assert.fail("the store is down");
+  await end(second);
+  nowMs += 5000;
+  assert.deepEqual([await accepts(other, first), await accepts(one, second)], [false, false]);
+  await assert.rejects(accepts(createSessions({ objects, clock }), first), Unavailable);
+  objects.list = list;
+  nowMs += 5000;
+  assert.deepEqual([await accepts(one, second), await accepts(other, second)], [false, false]);
+
+  nowMs += DURATION_MS;
+  await end((await one.start({ claims: { sub: "ann", groups: ["team"] } })).cookie.split(";")[0]!);
+  assert.equal((await listKeys(objects, "")).length, 1);
 });

@@ -11,6 +11,7 @@ import type { Claims, VerifiedLogin } from "../../ports/authentication.ts";
 import type { Credential } from "./authenticate.ts";
 import { type Group, groupsFromClaims, nameFromClaims, selectTrusted } from "./claims.ts";
 import { type EncryptedCookies, MAX_HEADER_BYTES } from "./encrypted-cookies.ts";
+import type { EndedSessions } from "./ended-sessions.ts";
 import { createGrants, type Permission } from "./grants.ts";
 import { explainMissingGroups, findDomain, type LoginClaimSettings } from "./login-claims.ts";
 
@@ -40,18 +41,17 @@ interface Session {
 const SESSION_COOKIE = "lokits_session";
 /** Base-36 digits. They only tell configured groups apart, whose names no user can choose. */
 const GROUP_HASH_LENGTH = 9;
-const MAX_ENDED_SESSIONS = 10_000;
 
 export class Sessions {
   readonly #settings: SessionSettings;
   readonly #cookies: EncryptedCookies;
   readonly #groupNamesByHash: ReadonlyMap<string, string>;
-  /** The sessions that logged out on this process, oldest first. Copies of their cookies are void. */
-  readonly #endedIds = new Set<string>();
+  readonly #ended: EndedSessions;
 
-  constructor(settings: SessionSettings, cookies: EncryptedCookies) {
+  constructor(settings: SessionSettings, cookies: EncryptedCookies, ended: EndedSessions) {
     this.#settings = settings;
     this.#cookies = cookies;
+    this.#ended = ended;
     this.#groupNamesByHash = new Map(settings.groups.map(({ name }) => [hashGroup(name), name]));
   }
 
@@ -112,20 +112,16 @@ export class Sessions {
 
   async #readValid(request: Pick<Request, "headers">): Promise<Session | undefined> {
     const session = await this.#cookies.read<Session>(request, SESSION_COOKIE);
-    return session === undefined || this.#endedIds.has(session.id) ? undefined : session;
+    return session === undefined || (await this.#ended.has(session.id)) ? undefined : session;
   }
 
   /** Ends the request's session, and returns the `Set-Cookie` header that removes it. */
   async end(request: Request): Promise<{ cookie: string; idToken: string | undefined }> {
     if (!this.#isFromUi(request))
       throw new BadRequest("only the web UI can end a session", { status: 403 });
-    const session = await this.#cookies.read<Session>(request, SESSION_COOKIE);
-    if (session !== undefined) this.#endedIds.add(session.id);
-    if (this.#endedIds.size > MAX_ENDED_SESSIONS) {
-      const [oldest] = this.#endedIds;
-      this.#endedIds.delete(oldest!);
-    }
-    return { cookie: this.#cookies.remove(SESSION_COOKIE), idToken: session?.idToken };
+    const payload = await this.#cookies.readPayload<Session>(request, SESSION_COOKIE);
+    if (payload !== undefined) await this.#ended.add(payload.value.id, payload.expiresMs);
+    return { cookie: this.#cookies.remove(SESSION_COOKIE), idToken: payload?.value.idToken };
   }
 
   /**
