@@ -149,9 +149,8 @@ const WALKTHROUGHS: Readonly<Record<string, Walkthrough>> = {
   "docs/migrate/migration.md": { before: lokiBucket("tsdb", "v13") },
   "docs/migrate/older-indexes.md": { before: lokiBucket("boltdb-shipper", "v12") },
   "docs/operate/retention.md": {
-    before: SHOP_STORE,
+    before: `${SHOP_STORE}\nlokits compact --data-dir lokits-data --retention 30d --confirm`,
     at: {
-      "--dry-run": "lokits compact --data-dir lokits-data --retention 30d --confirm",
       "--since 24h -o raw": `lokits query '{app="shop"}' --store lokits-data/chunks -c | grep -x 6`,
       "delete cancel": `id=$(lokits delete list | sed -n 's/Request ID: //p')`,
     },
