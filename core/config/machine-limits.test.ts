@@ -29,10 +29,10 @@ test("the limits grow with the memory budget, and are never below Loki's", async
   assert.match(await large.text("all"), /max_global_streams_per_user: 250000/);
 });
 
-test("configured limits stay, even at Loki's values, and a configured rate keeps Loki's burst", async () => {
+test("configured limits stay, even at Loki's values, and the burst follows a configured rate", async () => {
   const file = "limits_config: {ingestion_rate_mb: 4, max_global_streams_per_user: 5000}";
   const { config } = await load(400, file, ["-querier.max-query-series=0"]);
-  assert.deepEqual(read(config), [4, 6, 50 * MB, 5000, 0]);
+  assert.deepEqual(read(config), [4, 16, 50 * MB, 5000, 0]);
   const overrides = new Map([["limits_config.ingestion_rate_mb", 1]]);
   assert.deepEqual(read((await load(400)).withOverrides(overrides)), [
     1,

@@ -18,24 +18,21 @@ const BURST_SECONDS = 4;
 export function createMachineLayer(budgetBytes: number, layers: readonly Layer[]): Layer {
   const streams = Math.min(MAX_STREAMS, Math.floor(budgetBytes / BYTES_PER_STREAM));
   const rateMb = Math.floor((budgetBytes * RATE_PER_BUDGET_BYTE) / MB);
-  // A configured rate keeps Loki's burst, because a large burst would hide it.
-  const groups: Readonly<Record<string, number>>[] = [
-    { ingestion_rate_mb: rateMb, ingestion_burst_size_mb: BURST_SECONDS * rateMb },
-    {
-      per_stream_rate_limit: rateMb * MB,
-      per_stream_rate_limit_burst: BURST_SECONDS * rateMb * MB,
-    },
-    { max_global_streams_per_user: streams },
-    { max_query_series: streams },
-    { volume_max_series: streams },
-  ];
   const layer = new Map<string, number>();
-  for (const group of groups) {
-    for (const [key, value] of Object.entries(group)) {
-      const path = `limits_config.${key}`;
-      if (layers.some((configured) => configured.has(path))) break;
+  /** Returns the configured value, or else `value`. */
+  const derive = (key: string, value: number): number => {
+    const path = `limits_config.${key}`;
+    const configured = layers.find((given) => given.has(path));
+    if (configured === undefined)
       layer.set(path, Math.max(value, Number(KEYS.get(path)!.defaultValue)));
-    }
-  }
+    return Number(configured?.get(path) ?? value);
+  };
+  derive("ingestion_burst_size_mb", BURST_SECONDS * derive("ingestion_rate_mb", rateMb));
+  derive(
+    "per_stream_rate_limit_burst",
+    BURST_SECONDS * derive("per_stream_rate_limit", rateMb * MB),
+  );
+  for (const key of ["max_global_streams_per_user", "max_query_series", "volume_max_series"])
+    derive(key, streams);
   return layer;
 }
