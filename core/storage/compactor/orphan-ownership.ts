@@ -18,7 +18,7 @@ export async function selectOwnOrphans(
   orphans: readonly Orphan[],
   options: OrphanSearchOptions,
 ): Promise<Orphan[]> {
-  const isClaimed = await readClaims(options.indexes);
+  const isClaimed = await readClaims(options.indexes, orphans);
   const own = orphans.filter(isClaimed);
   const unclaimed = orphans.filter((orphan) => !isClaimed(orphan));
   const index = await IndexView.read(unclaimed, options);

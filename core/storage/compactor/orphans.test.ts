@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { Unavailable } from "../../model/errors.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { removeClaims } from "../store/upload-claims.ts";
 import { runPass } from "./pass.ts";
@@ -89,6 +90,24 @@ test("a request is not processed while an unclaimed orphan has its lines", async
     assert.equal(status, line === "secret" ? "received" : "processed");
     assert.equal((await env.chunkKeys()).length, 1);
   }
+});
+
+test("an unclaimed orphan that cannot be read holds back only the requests of its tenant", async () => {
+  const { env, storeOrphan, runPassAfterHours, requestSecretDeletion } = setUp();
+  await requestSecretDeletion();
+  const query = '{app="a"}';
+  await env.requestDelete({ tenant: "u", id: "00000002", query, startMs: 0, endMs: NOW });
+  await storeOrphan("secret");
+  await removeClaims(env.objects, Infinity);
+  const [orphanKey] = await env.chunkKeys();
+  const get = env.objects.get.bind(env.objects);
+  env.objects.get = (key, options) =>
+    key === orphanKey ? Promise.reject(new Unavailable("EACCES")) : get(key, options);
+  for (const hours of [25, 3, 3]) await runPassAfterHours(hours);
+  assert.deepEqual(
+    (await env.requests.list()).map(({ tenant, status }) => `${tenant} ${status}`),
+    ["t received", "u processed"],
+  );
 });
 
 test("repetitions of a request do not keep another request out of the batch", async () => {

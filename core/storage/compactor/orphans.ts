@@ -9,6 +9,7 @@
 
 import { Unavailable } from "../../model/errors.ts";
 import { DAY_MS } from "../../model/schema.ts";
+import { isObjectRefused } from "../objstore/failure.ts";
 import { removeClaims } from "../store/upload-claims.ts";
 import type { Table } from "../tsdb/table.ts";
 import { listSchemaTables } from "./compact-table.ts";
@@ -125,13 +126,17 @@ async function scanAndRecover(
 async function holdBackDeletes(orphans: readonly Orphan[], options: OrphanOptions): Promise<void> {
   const { chunks, signal, onSkipped } = options;
   for (const orphan of orphans) {
-    const object = await chunks.get(toChunkLocation(orphan), signal).catch(ignoreCorrupt);
+    const holdBack = (error: Unavailable) =>
+      onSkipped?.({ table: orphan.key, error, tenant: orphan.tenant, range: orphan });
+    const object = await chunks
+      .get(toChunkLocation(orphan), signal)
+      .catch((error) => (isObjectRefused(error) ? void holdBack(error) : ignoreCorrupt(error)));
     if (!object || !(await hasLinesToDelete(orphan, object, options).catch(ignoreCorrupt)))
       continue;
     const error = new Unavailable(
       `${orphan.key} has lines that a delete request selects, but is in no index and may be another program's; if it is yours, run lokits compact rebuild, and otherwise move it out of this store`,
     );
-    onSkipped?.({ table: orphan.key, error, tenant: orphan.tenant, range: orphan });
+    holdBack(error);
   }
 }
 

@@ -90,10 +90,15 @@ export class UploadClaims {
   }
 }
 
-/** Returns whether a writer of one of the indexes has claimed a chunk. */
+/**
+ * Returns whether a writer of one of the indexes has claimed a chunk. With `wanted`, only the claims
+ * of those chunks take memory.
+ */
 export async function readClaims(
   indexes: readonly IndexPlace[],
+  wanted?: readonly ChunkName[],
 ): Promise<(chunk: ChunkName) => boolean> {
+  const wantedNames = wanted && new Set(wanted.map(formatClaimedName));
   const claimed = new Set<unknown>();
   for (const { store, prefix } of indexes) {
     for (const key of await listKeys(store, CLAIMS_PREFIX)) {
@@ -101,7 +106,8 @@ export async function readClaims(
         const bytes = await store.get(key);
         if (bytes === undefined) continue;
         const { index, chunks } = decodeVersionedJson(bytes);
-        if (index === prefix && Array.isArray(chunks)) for (const name of chunks) claimed.add(name);
+        if (index !== prefix || !Array.isArray(chunks)) continue;
+        for (const name of chunks) if (wantedNames?.has(name) ?? true) claimed.add(name);
       } catch (error) {
         if (!(error instanceof Corrupt)) throw error;
       }
