@@ -134,3 +134,19 @@ test("invalid flags are rejected before any input is read", async () => {
     /--timestamp-format is "iso", want a layout such as .* or one of ANSIC, /,
   );
 });
+
+test("only the status tells whether a server may have stored part of a failed push", async () => {
+  for (const [status, isDenied] of [
+    [401, true],
+    [403, true],
+    [400, false],
+  ] as const) {
+    const fetch = () => new Response('entry "denied (401)" is invalid', { status });
+    using server = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch });
+    const args = ["ingest", "--label=app=a", `--addr=${server.url}`, "-"];
+    const { code, stderr } = await lokits(args, { stdin: "line\n" });
+    assert.equal(code, 1);
+    assert.match(stderr, /the server acknowledged 0/);
+    assert.equal(stderr.includes("may have stored"), !isDenied, stderr);
+  }
+});

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Block, Entry, StreamId } from "../../../core/model/block.ts";
 import type { Labels } from "../../../core/model/labels.ts";
-import { Client } from "../../client/client.ts";
+import { Client, ResponseError } from "../../client/client.ts";
 import { parseClientOptions } from "../../client/client-flags.ts";
 import { entryAt } from "../../stores/import/blocks.ts";
 import type { DistinctEntries } from "../../stores/import/distinct-entries.ts";
@@ -72,6 +72,7 @@ class PushWriter implements SortedWriter {
   #pendingLines = 0;
   #acknowledgedLines = 0;
   #lastError = "";
+  #isDenied = false;
 
   constructor(flags: Flags) {
     this.#metadataFallback = new MetadataFallback({ isExport: flags.isEnabled("from-json") });
@@ -128,9 +129,8 @@ class PushWriter implements SortedWriter {
 
   /** Describes how many lines the server stored, for the error message of a failed run. */
   describeStoredLines(): string {
-    const isDenied = /\((401|403)\)/.test(this.#lastError);
     const failed =
-      this.#pendingLines === 0 || isDenied
+      this.#pendingLines === 0 || this.#isDenied
         ? ""
         : ` and may have stored part of the next ${this.#pendingLines}`;
     const hint = /too far behind|out of order|too old/.test(this.#lastError)
@@ -157,6 +157,7 @@ class PushWriter implements SortedWriter {
         return;
       } catch (error) {
         this.#lastError = String(error);
+        this.#isDenied = error instanceof ResponseError && [401, 403].includes(error.status);
         if (tries >= this.#rateLimitRetries || !/rate limit exceeded/i.test(this.#lastError))
           throw error;
         await sleep(RATE_LIMIT_WAIT_MS);
