@@ -15,7 +15,7 @@ import {
   skipIfPythonLacks,
   withBackgroundProcess,
 } from "../testing/external-programs.ts";
-import { flush, inFolder, pushLines, startServer } from "../testing/process.ts";
+import { flush, inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
 
 const LOST_STREAMS = 60;
 const countLines = (app: string) => `sum(count_over_time({app=~"${app}"} |= "line" [1h]))`;
@@ -98,6 +98,17 @@ test(
       assert.equal(errors.filter((text) => text.includes("the result is incomplete")).length, 2);
     }),
 );
+
+test("a search for a field that a label hides fails if the lines that may have it are lost", () =>
+  withDamagedServer(async (url) => {
+    const search = '{app="lost"} pod=db7';
+    const response = await fetch(
+      `${url}/loki/api/v1/query_range?${new URLSearchParams({ search })}`,
+    );
+    assert.match(await response.text(), /the result is incomplete/);
+    const { stderr } = await lokits(["query", search, `--addr=${url}`]);
+    assert.match(stderr, /the result is incomplete/);
+  }));
 
 /** Stands in for Grafana, which adds the data source's headers to each request. */
 function serveDataSourceProxy(upstream: string, errors: string[]) {

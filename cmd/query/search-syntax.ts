@@ -69,7 +69,7 @@ export async function translateForRemote(
     const response = await (await open()).runQuery(firstLine);
     if (response.kind === "lines")
       for await (const batch of response.lines) if (batch.length > 0) return true;
-    return false;
+    return response.diagnostics.warnings.length > 0;
   };
   return await translateForStreams(input, listLabelNames, hasLines);
 }

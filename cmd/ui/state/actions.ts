@@ -8,7 +8,7 @@
 import { computed, signal } from "@preact/signals";
 import { type SearchInput, splitInput } from "../../../core/logql/search/input.ts";
 import { zone } from "../text/time-zone.ts";
-import { errorMessage, fetchData } from "./api.ts";
+import { errorMessage, postJson } from "./api.ts";
 import { costToConfirm, estimateCost } from "./cost.ts";
 import { closeDialog, openDialog } from "./dialog.ts";
 import { applyFilter, type Filter } from "./filter.ts";
@@ -150,9 +150,11 @@ export async function toLogQl(
   };
   const hasLines = async (query: string) => {
     const request = { ...bounds, query, limit: 1, strict: false };
-    return (
-      (await fetchData<{ result: unknown[] }>("query_range", request, signal)).result.length > 0
-    );
+    const { data, warnings = [] } = await postJson<{
+      data: { result: unknown[] };
+      warnings?: string[];
+    }>("loki/api/v1/query_range", request, { signal });
+    return data.result.length + warnings.length > 0;
   };
   const { translateSearch } = await import("../../../core/logql/search/translate.ts");
   return await translateSearch({ logql, words }, { isStreamLabel, hasStreams, hasLines });

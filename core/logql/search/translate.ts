@@ -40,6 +40,7 @@ export interface SearchSource {
   readonly isStreamLabel?: (name: string) => Promise<boolean>;
   /** With these two, a search finds a field that a stream label of the same name hides. */
   readonly hasStreams?: (selector: string) => Promise<boolean>;
+  /** It is also true if lines cannot be read, so that the search reaches them and reports that. */
   readonly hasLines?: (query: string) => Promise<boolean>;
   /** False for files, whose lines have no structured metadata in which to look for IDs. */
   readonly hasMetadata?: boolean;

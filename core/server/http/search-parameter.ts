@@ -41,8 +41,8 @@ export async function translateSearchParameter(request: SearchRequest): Promise<
     execute((signal) => service.labelNames(tenants, { ...bounds, matchers, warn }, signal));
   const hasLines = async (query: string) => {
     const firstLine = service.prepare(tenants, { ...FIRST_LINE, ...bounds, query });
-    const { result } = await execute((signal) => firstLine.run(signal));
-    return result.kind === "streams" && result.streams.length > 0;
+    const { result, warnings } = await execute((signal) => firstLine.run(signal));
+    return warnings.length > 0 || (result.kind === "streams" && result.streams.length > 0);
   };
   const logql = await translateForStreams(input, listLabelNames, hasLines);
   // Without the full list of labels, every field is looked for in the lines, which is only slower.
