@@ -102,10 +102,13 @@ export function createTenantSettingsLookup(
   const cache = new WeakMap<Layer, TenantRulerSettings>();
   const readRestricted = <T extends AlertTarget | WriteTarget>(
     user: Tenant,
+    layer: Layer,
     read: () => T[],
   ): T[] => {
     try {
-      return read().map((target) => restrictTarget(target, { operatorTargets, allowed }));
+      return read().map((target) =>
+        restrictTarget(target, { operatorTargets, allowed, overrides: [...layer.values()] }),
+      );
     } catch (err) {
       logger.log("error", "a tenant's own targets are not used", { user, err });
       return [];
@@ -118,8 +121,8 @@ export function createTenantSettingsLookup(
       const config = loaded.withOverrides(layer);
       cache.set(layer, {
         ...readLimits(config),
-        alertTargets: readRestricted(tenant, () => readAlertTargets(config)),
-        writeTargets: readRestricted(tenant, () => readWriteTargets(config)),
+        alertTargets: readRestricted(tenant, layer, () => readAlertTargets(config)),
+        writeTargets: readRestricted(tenant, layer, () => readWriteTargets(config)),
       });
     }
     return cache.get(layer)!;

@@ -67,11 +67,14 @@ test("a tenant cannot make the ruler send its files or AWS keys", async () => {
     assert.deepEqual(await collectSentSecrets({ url, ...override }), ["own.test:9093"]);
 });
 
-test("without allowed_targets, overrides are trusted and inherit the operator's credentials", async () => {
-  assert.deepEqual(await collectSentSecrets({ url }, []), [
-    "own.test:9093 file",
-    "own.test password header",
-  ]);
+test("without allowed_targets, another origin gets only the credentials that its override names", async () => {
+  for (const [client, written] of [
+    [{ url }, "own.test"],
+    [{ url, basic_auth: { username: "u", password: "secret-password" } }, "own.test password"],
+    [{ url, bearer_token_file: "secret-own" }, "own.test own"],
+    [{ url: "http://prometheus.test/other" }, "prometheus.test password header"],
+  ] as const)
+    assert.deepEqual(await collectSentSecrets(client, []), ["own.test:9093", written]);
 });
 
 test("the cloud identity of the ruler never reaches a tenant's own target", () => {
