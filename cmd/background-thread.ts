@@ -9,8 +9,7 @@ import { serveTasks } from "../adapters/runtime/bun/thread-pool.ts";
 import { listLargeBuffers } from "../core/lib/bytes/transfer.ts";
 import { Unavailable } from "../core/model/errors.ts";
 import type { Encoding } from "../core/ports/codecs.ts";
-import { runGroupTask } from "../core/storage/segment/memory-group-task.ts";
-import { type SentGroupTask, SourceReceiver } from "../core/storage/segment/retained-sources.ts";
+import { buildPartIndex, type PartIndexTask } from "../core/storage/part/part-index.ts";
 import {
   type BuildInput,
   type SegmentBuild,
@@ -24,7 +23,7 @@ import { maxIndexedChunkBytes } from "./platform/memory.ts";
  * compression.
  */
 export type BackgroundTask =
-  | SentGroupTask
+  | PartIndexTask
   | {
       readonly kind: "compress";
       readonly encoding: Encoding;
@@ -44,35 +43,14 @@ export type BackgroundTask =
  * and would never trigger one.
  */
 const IDLE_MS = 10_000;
-const LARGE_GROUP_ROWS = 16_384;
-/** The next task of a merge usually follows at once, or after one cut. */
-const SOURCE_RETENTION_MS = 1000;
+const LARGE_PART_BYTES = 1 << 20;
 
 /** The segment builds in progress, by ID. */
 const builds = new Map<number, SegmentBuild>();
 let idleTimer: ReturnType<typeof setTimeout> | undefined;
-const sources = new SourceReceiver();
-let sourceTimer: ReturnType<typeof setTimeout> | undefined;
-
-async function buildGroup(sent: SentGroupTask) {
-  const task = sources.restore(sent);
-  try {
-    return task && (await runGroupTask(task, () => {}));
-  } finally {
-    if (sent.sources.length > 0) {
-      clearTimeout(sourceTimer);
-      sourceTimer = setTimeout(dropSources, SOURCE_RETENTION_MS);
-    }
-  }
-}
-
-function dropSources(): void {
-  sources.clear();
-  collectGarbage(true);
-}
 
 async function runTask(task: BackgroundTask): Promise<unknown> {
-  if (task.kind === "group") return await buildGroup(task);
+  if (task.kind === "part") return await buildPartIndex(task, withBlockCompression(bunCodecs));
   // The task doubles as the compression options, through its `hard` field.
   if (task.kind === "compress") return await bunCodecs.compress(task.encoding, task.bytes, task);
   if (task.kind === "cancel") return builds.delete(task.build);
@@ -91,7 +69,7 @@ async function runTask(task: BackgroundTask): Promise<unknown> {
 
 /** A builder's arrays have survived young collections, and little else on this thread is alive. */
 function leavesMuchGarbage(task: BackgroundTask): boolean {
-  return task.kind === "finish" || (task.kind === "group" && task.rows >= LARGE_GROUP_ROWS);
+  return task.kind === "finish" || (task.kind === "part" && task.bytes.length >= LARGE_PART_BYTES);
 }
 
 serveTasks(
@@ -101,5 +79,5 @@ serveTasks(
       idleTimer = setTimeout(() => collectGarbage(true), leavesMuchGarbage(task) ? 0 : IDLE_MS);
     });
   },
-  (task, result) => (task.kind === "group" ? listLargeBuffers(result) : []),
+  (task, result) => (task.kind === "part" ? listLargeBuffers(result) : []),
 );

@@ -12,7 +12,9 @@ import { LocalWalDisk } from "./log-disk.ts";
 const MAX_ATTEMPTS = 20;
 const SEGMENT = /^\d+$/;
 const ACKNOWLEDGED = /^\d+\.acked$/;
-const CHECKPOINT = /^checkpoint\.\d+$/;
+/** The file that keeps older programs from starting has a similar name. */
+const CHECKPOINT = /^checkpoint\.(?!9{9})\d+$/;
+const PART = /^\d+\.\d+$/;
 
 type OpenFiles = Map<string, { readonly handle: FileHandle; readonly size: number }>;
 
@@ -56,6 +58,7 @@ async function listWalFiles(disk: WalDisk): Promise<string[]> {
   const paths = names.filter((name) => SEGMENT.test(name));
   for (const folder of names.filter((name) => CHECKPOINT.test(name)))
     for (const name of await disk.list(folder)) paths.push(`${folder}/${name}`);
+  for (const name of await disk.list("parts")) if (PART.test(name)) paths.push(`parts/${name}`);
   // These are measured first, so that they name no record beyond a segment's size.
   return [...names.filter((name) => ACKNOWLEDGED.test(name)).sort(), ...paths.sort()];
 }

@@ -8,13 +8,13 @@ import { join } from "node:path";
 import { type ArgsDef, defineCommand } from "citty";
 import { LocalWalDisk } from "../../adapters/disk/log-disk.ts";
 import { Ingester } from "../../core/ingest/ingester/ingester.ts";
+import { Recovery } from "../../core/ingest/ingester/recovery.ts";
 import { DEFAULT_INGESTER } from "../../core/ingest/ingester/settings.ts";
-import { WalLines } from "../../core/ingest/ingester/wal-lines.ts";
+import { readWalLines } from "../../core/ingest/ingester/wal-lines.ts";
 import { type CompiledMatcher, compileMatcher, matchesAll } from "../../core/lib/labels/matcher.ts";
 import { pluralize } from "../../core/lib/text/pluralize.ts";
 import { NOOP_METER } from "../../core/ports/meter.ts";
 import { type DiskIdentity, IdentityFile } from "../../core/storage/wal/identity-file.ts";
-import { replay } from "../../core/storage/wal/replay.ts";
 import type { Damage } from "../../core/storage/wal/segment-reader.ts";
 import { stderrLogger } from "../platform/logger.ts";
 import { runtime } from "../platform/runtime.ts";
@@ -103,12 +103,11 @@ async function walReplay(rawArgs: readonly string[]): Promise<number> {
   const output = new Output();
   const format = new LineFormat({ ...buildLineOptions(flags), repeatsCommonLabels: true });
   if (!verify) for (const text of format.header()) await output.line(text);
-  const lines = new WalLines(runtime.codecs);
   let count = 0;
-  const report = await replay(
+  const report = await readWalLines(
     disk,
-    async (record) => {
-      for await (const entry of lines.read(record)) {
+    async (lines) => {
+      for (const entry of lines) {
         if (tenant !== undefined && entry.tenant !== tenant) continue;
         if (!matchesAll(matchers, entry.labels)) continue;
         count++;
@@ -116,7 +115,7 @@ async function walReplay(rawArgs: readonly string[]): Promise<number> {
         for (const text of format.formatEntries([entry], [])) await output.line(text);
       }
     },
-    { onDamage, expected },
+    { onDamage, expected, codecs: runtime.codecs },
   );
   await output.flush();
   reportOmissions(flags, { hasFolded: format.hasFolded });
@@ -173,7 +172,7 @@ async function storeWal(
     meter: NOOP_METER,
   });
   const flusher = ingester.createFlusher(buckets);
-  const recovery = ingester.createRecovery(flusher);
+  const recovery = new Recovery(ingester, flusher);
   await recovery.run(disk, { tenant, onDamage, expected });
   await flusher.sweep({ force: true });
   console.error(`${pluralize(recovery.counts.entries, "line")} stored in ${store}`);

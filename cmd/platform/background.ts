@@ -5,13 +5,14 @@
 
 import { withBlockCompression } from "../../adapters/runtime/bun/codecs.ts";
 import { ThreadPool } from "../../adapters/runtime/bun/thread-pool.ts";
-import { copyLargeArrays, listLargeBuffers } from "../../core/lib/bytes/transfer.ts";
 import { FAST_PATHS } from "../../core/model/fast-paths.ts";
 import type { Encoding } from "../../core/ports/codecs.ts";
+import type {
+  BuiltPartIndex,
+  OffloadIndexing,
+  PartIndexTask,
+} from "../../core/storage/part/part-index.ts";
 import type { BuiltSegment } from "../../core/storage/segment/builder.ts";
-import type { MemoryGroupData } from "../../core/storage/segment/memory-group.ts";
-import type { OffloadGroupTask } from "../../core/storage/segment/memory-group-task.ts";
-import { type SentGroupTask, SourceSender } from "../../core/storage/segment/retained-sources.ts";
 import { type SegmentBuild, startInlineBuild } from "../../core/storage/store/segments/build.ts";
 import type { BackgroundTask } from "../background-thread.ts";
 import { maxIndexedChunkBytes } from "./memory.ts";
@@ -42,27 +43,22 @@ const compressorThreads = new ThreadPool<BackgroundTask, Uint8Array>({
   niceness: 12,
 });
 // Queries wait for the index of recent lines, so it does not queue behind the builder's long tasks.
-const indexerThread = new ThreadPool<SentGroupTask, MemoryGroupData | undefined>({
+const indexerThread = new ThreadPool<PartIndexTask, BuiltPartIndex>({
   program: threadProgram("background-thread"),
   role: "background",
   maxThreads: 1,
-  // Queries go on reading the sources of a merge.
-  prepareTask: (task) => ({ ...task, sources: copyLargeArrays(task.sources) }),
-  getTransferList: ({ batches, sources }) => listLargeBuffers([batches, sources]),
 });
 let lastBuildId = 0;
 
-/** Builds the segments of an ingester's index on a thread, if there is a second core. */
+/** Builds the indexes of an ingester's parts on a thread, if there is a second core. */
 export const offloadIndexing = HAS_THREADS && maxPoolThreads() > 1 ? createIndexer() : undefined;
 
-function createIndexer(): OffloadGroupTask {
-  const sender = new SourceSender((task) => indexerThread.run(task));
+function createIndexer(): OffloadIndexing {
   let isStarted = false;
   return (task) => {
     // Once the thread runs, it takes small tasks too, or both threads would compile the indexer.
-    isStarted ||=
-      task.batches.length > 0 && task.rows >= FAST_PATHS.indexThread.thresholds.startRows;
-    return isStarted && FAST_PATHS.indexThread.take() ? sender.run(task) : undefined;
+    isStarted ||= task.directory.rowBytes >= FAST_PATHS.indexThread.thresholds.startBytes;
+    return isStarted && FAST_PATHS.indexThread.take() ? indexerThread.run(task) : undefined;
   };
 }
 

@@ -2,6 +2,7 @@
 import { LocalWalDisk } from "../../adapters/disk/log-disk.ts";
 import { withWalSnapshot } from "../../adapters/disk/wal-snapshot.ts";
 import { Ingester } from "../../core/ingest/ingester/ingester.ts";
+import { Recovery } from "../../core/ingest/ingester/recovery.ts";
 import { DEFAULT_INGESTER } from "../../core/ingest/ingester/settings.ts";
 import type { DeleteRequest } from "../../core/model/delete-request.ts";
 import type { Schema } from "../../core/model/schema.ts";
@@ -56,7 +57,9 @@ export async function replayUnflushedLines(
     const settings = { ...DEFAULT_INGESTER, wal };
     const ingester = new Ingester({ ...deps, settings, schema, meter: NOOP_METER });
     const flusher = ingester.createFlusher(withoutDeletedLines(buckets, missed));
-    const { damage } = await ingester.createRecovery(flusher).run(disk, { expected: identity });
+    const damage: Damage[] = [];
+    const onDamage = (found: Damage) => damage.push(found);
+    await new Recovery(ingester, flusher).run(disk, { expected: identity, onDamage });
     await flusher.sweep({ force: true });
     // A torn record was still being written, so its lines were not acknowledged.
     const lost = damage.filter(({ kind }) => kind !== "torn");

@@ -35,26 +35,21 @@ export const FAST_PATHS = {
   chunkRuns: new FastPath({ minRangeMs: 12 * 3_600_000 }),
   /** A log query with a limit lists its first days before it looks at further ones. */
   dayWindows: new FastPath({ windowMs: 86_400_000 }),
-  /** Over many unflushed chunks, it begins with a window that has this size for each wanted line. */
-  timeWindows: new FastPath({ minChunks: 256, bytesPerLine: 512 }),
+  /** Over many recent lines, it begins with a window that has this size for each wanted line. */
+  timeWindows: new FastPath({ minChunks: 256, minBytes: 1 << 20, bytesPerLine: 512 }),
   /** Streams whose list would take more of the memory for queries are read in several passes. */
   streamPasses: new FastPath({ memoryFraction: 1 / 4, minStreams: 4096 }),
-  /** Recent lines are indexed on another thread, once this many were due at a time. */
-  indexThread: new FastPath({ startRows: 16_384 }),
-  /** That index takes new lines from a buffer that all streams share, and does not read chunks. */
-  recentRows: new FastPath({}),
+  /** Recent lines are indexed on another thread, from the first part of this size on. */
+  indexThread: new FastPath({ startBytes: 2 << 20 }),
   /**
-   * Among so many streams, quiet chunks keep their rows in one buffer, which goes to the disk whenever
-   * it has this size. After that many times, or for a checkpoint, their rows are encoded chunk by chunk.
+   * Recent lines become a part when their buffer has this size, or the smaller one if a query would
+   * read them. Parts may keep stored rows of this many buffers before they are rewritten.
    */
-  sharedRows: new FastPath({ minStreams: 1024, generationBytes: 16 << 20, maxGenerations: 32 }),
+  parts: new FastPath({ bufferBytes: 16 << 20, queriedBytes: 256 << 10, wastedBuffers: 8 }),
+  /** A query reads the parts as text if its streams are in less than this fraction of their frames. */
+  narrowSelections: new FastPath({ maxFrameFraction: 1 / 32 }),
   /** Only the blocks that have selected rows are fetched from a large chunk. */
   blockReads: new FastPath({ minSavedBytes: 64 << 10 }),
-  /**
-   * Small in-memory chunks go straight to the index scan. Their results are not cached, so a query
-   * that could use the cache takes this path only for very many tiny chunks.
-   */
-  directRuns: new FastPath({ maxRows: 1024, cachedMaxRows: 64, cachedMinStreams: 1024 }),
   /**
    * A repeated query reuses unchanged panes, except over many tiny streams, where digesting costs as
    * much as scanning.

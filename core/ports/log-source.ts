@@ -15,12 +15,13 @@ import type { Tenant } from "../model/tenant.ts";
 import type {
   ChunkIndex,
   ChunkKey,
+  IndexAccess,
   IndexedChunk,
   IndexedRows,
+  RowGroup,
   RowSearch,
   RowSet,
 } from "./chunk-index.ts";
-import type { Encoding } from "./codecs.ts";
 
 /** A request to a source: which streams and time range to read, and the query's resources. */
 export interface Select {
@@ -95,11 +96,6 @@ export interface ReadHints {
    * this hint, and it must abort the signal when done.
    */
   readonly allowsPushdown?: boolean | undefined;
-  /**
-   * Allows spans that have a `directListing`, for chunks with at most `maxChunkRows` indexed rows,
-   * if at least `minStreams` are selected. After a ReaderLost error the caller must retry without.
-   */
-  readonly directRuns?: { readonly minStreams: number; readonly maxChunkRows: number } | undefined;
   /** The caller needs only the bounds and identities of the spans, and aborts the signal when done. */
   readonly listsOnly?: boolean | undefined;
   /** The caller will look up all stored chunks in the index segments. */
@@ -233,18 +229,12 @@ export interface MemorySpan extends BaseSpan {
   readonly isSparse?: boolean | undefined;
   /** The blocks as plain data. Without it, they are decoded before they go to another thread. */
   readonly data?: (() => Promise<SpanData | undefined>) | undefined;
-  /** Set if in-memory segments describe some of the rows. `open` and `data` still return all. */
+  /** Set for an ingester's chunk. `open` and `data` return all rows, whether indexed or not. */
   readonly indexed?: MemoryIndex | undefined;
   /** Set if the span has all lines of an ingester's chunk. The same chunk has the same object. */
   readonly history?: ChunkHistory | undefined;
   /** `history.lateAppends` when the span was listed. */
   readonly lateAppends?: number | undefined;
-  /**
-   * Set if the span has only indexed runs, all of which overlap the selected range. A
-   * stream has one such span in each listing. It is no snapshot: reading its text throws ReaderLost
-   * if the chunk has changed.
-   */
-  readonly directListing?: object | undefined;
 }
 
 /** What has happened to an ingester's chunk since a query first listed it, besides newer lines. */
@@ -258,24 +248,61 @@ export interface ChunkHistory {
 }
 
 /**
- * The part of an in-memory chunk that is indexed, as of the time when its span was listed. Every
- * distinct entry of the chunk is either in exactly one run or in the "tail", which is only text.
+ * Finds the rows of an ingester's chunk in the indexes of its parts, as of the time when the span was
+ * listed. Each row is either in exactly one run of a group, or only text.
  */
 export interface MemoryIndex {
-  /**
-   * The runs in time order. Each ends in an earlier millisecond than the next one, or the tail,
-   * begins. Runs and their row groups are immutable and are shared between queries. A row group may
-   * have rows that belong to no run any more.
-   */
-  readonly runs: readonly (IndexedRows & Readonly<MsBounds>)[];
-  /** Whether the tail may have rows in the time range for which the span was listed. */
-  readonly hasTail: boolean;
-  /**
-   * Returns a span of the selected rows and, if `hasTail`, the tail. It must not be empty.
-   * `selection[i]` lists rows of `runs[i]` in ascending order, counted from the start of that run.
-   * Without the `bounds` of those rows, the span has those of their runs.
-   */
-  select(selection: readonly (ArrayLike<number> | undefined)[], bounds?: MsBounds): MemorySpan;
+  /** All spans of a listing share this array. The groups have the rows of other chunks too. */
+  readonly groups: readonly IndexedGroup[];
+  /** Identifies the chunk's runs in the groups. */
+  readonly key: number;
+  /** The chunk's runs in the groups of earlier parts must be ignored. Those rows count as text. */
+  readonly firstIndexedPart: number;
+  /** Returns a span of some of the rows, or undefined if it would have none. */
+  select(selection: MemorySelection): MemorySpan | undefined;
+}
+
+/** A row group of an ingester's part. Its rows are sorted by the keys of their chunks. */
+export interface IndexedGroup extends Readonly<MsBounds> {
+  readonly group: RowGroup;
+  readonly part: number;
+  readonly firstKey: number;
+  readonly lastKey: number;
+  /** The frames of the part that it covers, both inclusive. */
+  readonly firstFrame: number;
+  readonly lastFrame: number;
+  /** Rejects like the methods of the group. */
+  listRuns(access: IndexAccess): Promise<RunTable>;
+}
+
+/** Run i has the rows from `firstRows[i]` up to `firstRows[i + 1]`, in time order. */
+export interface RunTable {
+  readonly keys: Float64Array;
+  readonly firstRows: Uint32Array;
+  readonly frames: Uint32Array;
+}
+
+/** A run of an ingester's part. It has the time bounds of its whole span. */
+export interface PartRun extends IndexedRows {
+  readonly part: number;
+  readonly frame: number;
+}
+
+export interface SelectedRun {
+  readonly run: PartRun;
+  /** They ascend, and are counted from the start of the run. */
+  readonly rows: ArrayLike<number> | "all";
+}
+
+export interface MemorySelection {
+  /** The span returns their rows in the order of their parts and frames. */
+  readonly runs: readonly SelectedRun[];
+  /** The bounds of those rows, if they are known. */
+  readonly bounds?: MsBounds | undefined;
+  /** Also selects the rows in this inclusive range that are only text. */
+  readonly textRange?: { readonly low: bigint; readonly high: bigint } | undefined;
+  /** The groups whose rows count as text, because their index has failed. */
+  readonly textGroups?: readonly IndexedGroup[] | undefined;
 }
 
 /** The first and last timestamp of some rows, both rounded up to milliseconds. */
@@ -401,30 +428,18 @@ export type SpanData = (
   readonly deletes?: readonly DeleteRequest[];
 };
 
-/** An in-memory block, decoded or compressed. */
+/** An in-memory block, decoded or not. */
 export interface InMemoryBlock {
   readonly minTime: bigint;
   readonly maxTime: bigint;
   readonly rows: number;
   readonly bytes: number;
-  readonly content: Block | CompressedRows;
-  /** If set, only these rows of the compressed `content` are read. They ascend. */
-  readonly selection?: readonly number[];
-  /** Replaces the symbols of `content` in a block from another thread or from the disk. */
-  readonly symbols?: SharedSymbols;
+  readonly content: Block | EncodedRows;
 }
 
-/** Symbols in a chunk's uncompressed encoding. */
-export interface SharedSymbols {
-  readonly count: number;
-  readonly bytes: Uint8Array;
-}
-
-export interface CompressedRows {
-  readonly compressed: Uint8Array;
-  readonly format: number;
-  readonly encoding: Encoding;
-  readonly symbols: readonly string[];
+/** Rows in the encoding of an ingester's runs. */
+export interface EncodedRows {
+  readonly encoded: Uint8Array;
 }
 
 export interface BlockReadOptions {
@@ -450,10 +465,6 @@ export interface BlockHandle {
   readonly allocatesText?: boolean;
   /** Decodes the block, which may have rows outside the requested range. Throws Corrupt on damage. */
   read(readOptions?: BlockReadOptions): Block | Promise<Block>;
-  /** Returns the block's data without decoding it. Only in-memory blocks have this method. */
-  readonly content?: () => Block | CompressedRows;
-  /** Replaces `content` for an ingester's block that may be on its disk. */
-  readonly load?: () => Promise<InMemoryBlock>;
 }
 
 export interface StreamVolume {

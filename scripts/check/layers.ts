@@ -16,10 +16,11 @@ const ORDER: Readonly<Record<string, string>> = {
   "core/lib":
     "bytes concurrency go < cache compress in-memory log-format net text < regex < labels template",
   "core/logql": "syntax < stages < search",
-  "core/storage": "chunk tsdb wal objstore < boltdb segment deletes < store < repair < compactor",
+  "core/storage":
+    "chunk tsdb wal objstore < boltdb segment deletes < part < store < repair < compactor",
   "core/analysis": "logfile patterns < sampling < cost outliers summary",
   "core/cluster": "rpc < memberlist < ring",
-  "core/ingest": "codec ingester < distributor < inbox",
+  "core/ingest": "codec recent < ingester < distributor < inbox",
   "core/query": "engine < frontend < scheduler remote",
   "core/query/engine":
     "cursor.ts multi-tenant.ts plan < limits runtime < operators < files spans < exchange < scan < lines < analysis+metadata+*.ts",

@@ -5,7 +5,7 @@
  */
 
 import { LocalWalDisk } from "../../../adapters/disk/log-disk.ts";
-import { WalLines } from "../../../core/ingest/ingester/wal-lines.ts";
+import { readWalLines, type WalLine } from "../../../core/ingest/ingester/wal-lines.ts";
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
 import type { Codecs } from "../../../core/ports/codecs.ts";
@@ -16,7 +16,6 @@ import { flushDelayMs } from "../../../core/server/roles/compactor.ts";
 import { sharesRings } from "../../../core/server/settings/ring-settings.ts";
 import type { FlushBarrier } from "../../../core/storage/compactor/delete-run.ts";
 import { filtersByTenant } from "../../../core/storage/deletes/filter.ts";
-import { replay } from "../../../core/storage/wal/replay.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { CheckedSettings } from "../config.ts";
 
@@ -60,15 +59,13 @@ export async function findRequestsMatchingWal(
   codecs: Codecs,
 ): Promise<Set<DeleteRequest>> {
   const filters = filtersByTenant(requests);
-  const lines = new WalLines(codecs);
   const matching = new Set<DeleteRequest>();
-  await replay(disk, async (record) => {
-    const filter = filters.get(record.tenant as Tenant);
-    if (filter === undefined) return;
-    for await (const { stream, time } of lines.read(record)) {
-      for (const request of filter.forStream(stream, time, time)?.requests ?? [])
-        matching.add(request);
+  const visit = (lines: Iterable<WalLine>) => {
+    for (const { tenant, stream, time } of lines) {
+      const deletes = filters.get(tenant as Tenant)?.forStream(stream, time, time);
+      for (const request of deletes?.requests ?? []) matching.add(request);
     }
-  });
+  };
+  await readWalLines(disk, visit, { codecs });
   return matching;
 }

@@ -7,7 +7,6 @@ import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { ignoreErrorCodes } from "../../../adapters/disk/files.ts";
 import { LocalWalDisk } from "../../../adapters/disk/log-disk.ts";
-import { removeSpillFiles } from "../../../core/ingest/ingester/spill-files.ts";
 import { defineModule, type Module } from "../../../core/server/lifecycle/module.ts";
 import { IngesterRole } from "../../../core/server/roles/ingester.ts";
 import { offloadIndexing } from "../../platform/background.ts";
@@ -47,17 +46,7 @@ export function ingesterModules(context: ModuleContext, ingester: IngesterRole):
     needs: [],
     open: () =>
       settings.ingester.wal.enabled ? lockWalFolder(settings.walDir, logger) : undefined,
-    close: async (unlock) => {
-      if (unlock === undefined) return;
-      // The disk may never be used again, and no delete request would then reach this text. After a
-      // failed start on a disk without locks, the files may be those of another process.
-      if (ingester.lifecycle.phase.name === "stopped") {
-        await removeSpillFiles(new LocalWalDisk(settings.walDir)).catch((err) =>
-          logger.log("warn", "failed to remove spill/ from the WAL directory", { err }),
-        );
-      }
-      unlock();
-    },
+    close: (unlock) => unlock?.(),
   });
   const role: Module = {
     name: "ingester",

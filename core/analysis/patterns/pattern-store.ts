@@ -84,20 +84,15 @@ export class PatternStore implements PatternSource {
     return this.#bytes;
   }
 
-  /**
-   * Adds the rows of a push. `accepted` lists the row indexes to add, or is undefined for all rows.
-   * The store keeps no reference to the push's buffer.
-   */
-  observe(tenant: Tenant, stream: StreamId, rows: Block, accepted: Uint32Array | undefined): void {
+  /** Adds the rows of a push. The store keeps no reference to the push's buffer. */
+  observe(tenant: Tenant, stream: StreamId, rows: Block): void {
     const { maxLineBytes } = this.#settings;
     const { text, starts, ends } = rows;
     const state = this.#getOrCreateStream(tenant, stream);
     const timeHalves = toLanes(rows.times);
     const tokens = this.#tokens;
     this.#levels.start(rows, stream.labels);
-    const count = accepted?.length ?? rows.rows;
-    for (let index = 0; index < count; index++) {
-      const row = accepted?.[index] ?? index;
+    for (let row = 0; row < rows.rows; row++) {
       const start = starts[row]!;
       const end = ends[row]!;
       if (end === start || end - start > maxLineBytes) continue;

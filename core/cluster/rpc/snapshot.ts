@@ -51,7 +51,6 @@ const OPENING = message({
   /** 0 has all owned streams described. */
   minUnlisted: [9, uint],
   /** Lets undescribed streams be read by their runs, as the hint of that name does. */
-  directRuns: [10, message({ minStreams: [1, uint], maxChunkRows: [2, uint] })],
 });
 
 const TIME = message({ time: [1, int64] });

@@ -24,18 +24,18 @@ export function computeUnroundedVolume(
     let chunks = 0;
     let entries = 0;
     let bytes = 0;
-    for (const { builder, indexed } of stream.chunks) {
-      if ((indexed && !all) || builder.rows === 0) continue;
+    for (const chunk of stream.chunks) {
+      if (chunk.indexed && !all) continue;
       let share = 1;
-      if (builder.firstMs <= fromMs + 1 || builder.lastMs >= throughMs) {
-        const { minTime, maxTime } = builder.bounds();
+      if (chunk.firstMs <= fromMs + 1 || chunk.lastMs >= throughMs) {
+        const { minTime, maxTime } = chunk;
         if (maxTime < from || minTime >= through) continue;
         const bounds = { fromMs: nsToMs(minTime), throughMs: nsToMsCeil(maxTime) };
         share = overlapFraction(bounds, fromMs, throughMs);
       }
       chunks++;
-      entries += Math.floor(builder.rows * share);
-      bytes += Math.floor(builder.uncompressedSize * share);
+      entries += Math.floor(chunk.rows * share);
+      bytes += Math.floor(chunk.bytes * share);
     }
     if (chunks > 0) volumes.push({ stream, chunks, entries, bytes });
   }

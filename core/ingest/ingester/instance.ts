@@ -3,11 +3,10 @@
  * together with their label index.
  */
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
-import { printLabels } from "../../lib/labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Tenant } from "../../model/tenant.ts";
+import { Stream } from "./active-stream.ts";
 import { LabelIndex } from "./label-index.ts";
-import { type MemChunk, Stream } from "./stream.ts";
 
 /** Fingerprints up to this value are reserved for resolving collisions. */
 const MAX_RESERVED_FINGERPRINT = 1n << 20n;
@@ -19,12 +18,6 @@ export class Instance {
   readonly #fingerprints = new Set<bigint>();
   /** Replacement fingerprints of colliding streams, kept for the life of the process. */
   readonly #remappedFingerprints = new Map<string, bigint>();
-  /**
-   * The initial entry counter for new streams, which is at least that of every removed stream. WAL
-   * replay skips entries whose counter it has already seen, so a recreated stream must not reuse
-   * counter values.
-   */
-  #counterFloor = 0;
 
   constructor(tenant: Tenant) {
     this.tenant = tenant;
@@ -43,41 +36,37 @@ export class Instance {
   }
 
   create(labels: Labels, labelText: string): Stream {
-    const stream = new Stream({
+    const stream = new Stream(this.tenant, {
       labels: this.index.intern(labels),
       labelText,
       fingerprint: this.#allocateFingerprint(labels, labelText),
     });
-    stream.entryCount = this.#counterFloor;
     this.#add(stream);
     return stream;
   }
 
   /**
-   * Recreates a stream during WAL replay. `ref` is the fingerprint by which WAL records refer to
-   * it. The stream keeps that fingerprint unless another stream has it.
+   * Recreates a stream during WAL replay. It keeps its fingerprint, `ref`, unless another stream has
+   * that.
    */
-  restore(labels: Labels, ref: bigint): Stream {
-    const labelText = printLabels(labels);
+  restore(labels: Labels, labelText: string, ref: bigint): Stream {
     const existing = this.#byLabelText.get(labelText);
     if (existing !== undefined) return existing;
     if (this.#fingerprints.has(ref)) return this.create(labels, labelText);
     if (ref <= MAX_RESERVED_FINGERPRINT) this.#remappedFingerprints.set(labelText, ref);
-    const stream = new Stream({ labels: this.index.intern(labels), labelText, fingerprint: ref });
+    const stream = new Stream(this.tenant, {
+      labels: this.index.intern(labels),
+      labelText,
+      fingerprint: ref,
+    });
     this.#add(stream);
     return stream;
   }
 
   remove(stream: Stream): void {
-    this.raiseCounter(stream.entryCount);
     this.#byLabelText.delete(stream.labelText);
     this.#fingerprints.delete(stream.fingerprint);
     this.index.delete(stream);
-  }
-
-  /** Records a counter that a removed or replayed stream has used. */
-  raiseCounter(counter: number): void {
-    this.#counterFloor = Math.max(this.#counterFloor, counter);
   }
 
   #add(stream: Stream): void {
@@ -105,12 +94,6 @@ export class InstanceMap implements Iterable<Instance> {
 
   [Symbol.iterator](): Iterator<Instance> {
     return this.#byTenant.values();
-  }
-
-  *chunks(): Generator<MemChunk> {
-    for (const instance of this) {
-      for (const stream of instance.streams()) yield* stream.chunks;
-    }
   }
 
   get(tenant: Tenant): Instance | undefined {

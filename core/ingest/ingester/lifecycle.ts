@@ -3,24 +3,21 @@
  * shutdown the WAL has every line that the store lacks.
  */
 
-import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { Unavailable } from "../../model/errors.ts";
+import type { Tenant } from "../../model/tenant.ts";
 import type { WalLoss } from "../../model/wal-loss.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
 import type { ChunkSink } from "../../storage/store/sink.ts";
-import { measureWalSize } from "../../storage/wal/disk-usage.ts";
 import type { IdentityFile } from "../../storage/wal/identity-file.ts";
 import { WalWriter } from "../../storage/wal/writer.ts";
-import { CheckpointSchedule, checkpoint, isBacklogTooLarge } from "./checkpoints.ts";
-import type { Flusher, FlushProgress } from "./flush.ts";
-import { closeChunksEarly } from "./flush-spreading.ts";
+import { INDEX_PERIOD_MS } from "../recent/part-indexer.ts";
+import type { Chunk } from "./active-stream.ts";
+import { Checkpointer } from "./checkpointer.ts";
 import type { Ingester, IngesterDeps } from "./ingester.ts";
-import { LIVE_INDEX_PERIOD_MS } from "./live-index.ts";
 import { recordReplayMetrics } from "./metrics.ts";
-import { removeSpillFiles, SpillFiles } from "./spill-files.ts";
+import { Recovery } from "./recovery.ts";
 import { StoreHealth } from "./store-health.ts";
-import type { MemChunk } from "./stream.ts";
-import { type UnindexedChunk, unindexedChunks } from "./unindexed-chunks.ts";
+import type { Flusher, FlushProgress } from "./sweep.ts";
 import { DISK_CHECK_MS, WalDiskMonitor } from "./wal-disk-monitor.ts";
 import { WalLosses } from "./wal-losses.ts";
 
@@ -36,7 +33,9 @@ interface StopOptions {
 
 const FLUSH_RETRY_MS = 2000;
 const PROGRESS_PERIOD_MS = 5000;
-/** A sweep is urgent if the waiting chunks on the disk would fill this fraction of their memory. */
+/** The folder of format 4 for scratch files, which may have text that is deleted later. */
+const SPILL_FOLDER = "spill";
+/** A sweep is urgent if the waiting chunks would fill this fraction of the ingester's memory. */
 const BEHIND_FRACTION = 1 / 4;
 
 export class IngesterLifecycle {
@@ -45,6 +44,8 @@ export class IngesterLifecycle {
   readonly replayed: Promise<void>;
   /** Whether the replay skipped records that may have been acknowledged. */
   wasWalDamaged = false;
+  /** Called when damage has lost lines while the ingester ran. */
+  onLoss: (() => Promise<void>) | undefined;
   /** Undefined without a WAL or an identity file. */
   readonly losses: WalLosses | undefined;
   #setReplayed!: () => void;
@@ -52,7 +53,7 @@ export class IngesterLifecycle {
   readonly #deps: IngesterDeps;
   readonly #disk: WalDisk | undefined;
   readonly #identity: IdentityFile | undefined;
-  readonly #spillFiles: SpillFiles | undefined;
+  readonly #checkpointer: Checkpointer | undefined;
   readonly #storeHealth: StoreHealth;
   readonly #stop = new AbortController();
   #wal: WalWriter | undefined;
@@ -60,12 +61,8 @@ export class IngesterLifecycle {
   #loops: Promise<unknown> = Promise.resolve();
   #phase: IngesterPhase = { name: "new" };
   #stopped: Promise<void> | undefined;
-  /** The end of the promise chain that runs checkpoints one at a time. */
-  #checkpointing: Promise<void> = Promise.resolve();
-  /** The checkpoint that has not started yet, which later requests share. */
-  #queuedCheckpoint: Promise<void> | undefined;
-  #isCheckpointPostponed = false;
-  readonly #schedule = new CheckpointSchedule(() => measureWalSize(this.#disk!));
+  #needsSpace = false;
+  #bufferAtLastPeriod = 0;
 
   /** Without a disk there is no WAL, and unflushed lines are lost with the process. */
   constructor(
@@ -82,10 +79,15 @@ export class IngesterLifecycle {
     this.replayed = new Promise((resolve) => {
       this.#setReplayed = resolve;
     });
-    this.#spillFiles = disk && new SpillFiles(disk, this.#deps);
-    if (this.#spillFiles !== undefined) ingester.useSpillFiles(this.#spillFiles);
+    this.#checkpointer =
+      disk && new Checkpointer({ ingester, disk, identity, losses: this.losses });
+    ingester.parts.disk = disk;
+    ingester.lines.onLoss = async (lost) => {
+      this.wasWalDamaged = true;
+      await Promise.all([this.losses?.add(lost), this.onLoss?.()]);
+    };
     this.#storeHealth = new StoreHealth(sink, this.#deps);
-    this.flusher = ingester.createFlusher(this.#storeHealth, () => this.#checkpointAfterIndex());
+    this.flusher = ingester.createFlusher(this.#storeHealth, () => this.#tryCheckpoint());
     ingester.rejectPushes("Ingester is starting: the WAL is being replayed");
   }
 
@@ -112,12 +114,14 @@ export class IngesterLifecycle {
   /** Replays the WAL, then starts accepting pushes. */
   async start(): Promise<void> {
     if (this.#disk !== undefined) {
-      await removeSpillFiles(this.#disk);
-      await this.#replay(this.#disk);
+      await this.#disk.remove(SPILL_FOLDER);
+      const hasOlderFormat = await this.#replay(this.#disk);
       await this.losses?.start(this.wasWalDamaged);
+      await this.#ingester.parts.removeUnlistedFiles();
       await this.#openWal(this.#disk);
       // The next start would take the same damage for a new loss, which reaches up to that start.
-      if (this.wasWalDamaged && this.losses !== undefined) void this.#checkpointAfterIndex();
+      if ((this.wasWalDamaged && this.losses !== undefined) || hasOlderFormat)
+        void this.#tryCheckpoint();
     }
     const { signal } = this.#stop;
     this.#ingester.onEarlyFlush((options) => {
@@ -130,13 +134,13 @@ export class IngesterLifecycle {
     this.#setReplayed();
     this.#phase = { name: "running" };
     const { flushCheckPeriodMs, wal } = this.#deps.settings;
-    const { liveIndex } = this.#ingester;
+    const { indexer, lines } = this.#ingester;
+    this.#bufferAtLastPeriod = lines.buffer.number;
     this.#loops = Promise.all([
-      liveIndex && this.#runPeriodically(LIVE_INDEX_PERIOD_MS, () => liveIndex.update(signal)),
+      indexer && this.#runPeriodically(INDEX_PERIOD_MS, () => indexer.update()),
       this.#runPeriodically(flushCheckPeriodMs, () => this.#sweep()),
-      this.#runPeriodically(wal.checkpointDurationMs, async () => {
-        if (await this.#schedule.isDue()) await this.#checkpointUnlessBehind();
-      }),
+      this.#runPeriodically(wal.checkpointDurationMs, () => this.#checkpointIfIdle()),
+      this.#runPeriodically(DISK_CHECK_MS, () => this.#tidyParts()),
       this.#runPeriodically(DISK_CHECK_MS, () => this.#checkBacklog()),
       this.#runPeriodically(DISK_CHECK_MS, async () => this.#diskMonitor?.check()),
     ]);
@@ -161,23 +165,30 @@ export class IngesterLifecycle {
    * Stores and indexes the selected chunks, and takes them out of the WAL so that no replay brings them back.
    * Rejects unless all of that is done.
    */
-  async flushSelected(isSelected: (chunk: UnindexedChunk) => boolean): Promise<void> {
+  async flushSelected(isSelected: (chunk: Chunk) => boolean): Promise<void> {
     const phase = this.#phase.name;
-    const selected = [...unindexedChunks(this.#ingester)].filter(isSelected);
+    const selected = this.#ingester.listUnindexedChunks().filter(isSelected);
     if (phase === "stopped" && selected.length === 0) return;
     if (phase !== "running") throw new Unavailable(`the ingester is ${phase}`);
-    for (const { chunk } of selected) chunk.closed = true;
-    if (selected.length > 0 || isBacklogTooLarge(this.#ingester)) {
+    for (const chunk of selected) chunk.closed = true;
+    if (selected.length > 0) {
       await this.flusher.sweep({ isUrgent: true, signal: this.#stop.signal });
       await this.flusher.uploadIndex();
     }
-    const isStored = ({ indexed, rest }: MemChunk): boolean => indexed && (!rest || isStored(rest));
-    const unflushed = selected.filter(({ chunk }) => !isStored(chunk)).length;
+    const unflushed = selected.filter(({ indexed }) => !indexed).length;
     if (unflushed > 0) throw new Unavailable(`${unflushed} chunks could not be flushed`);
     this.#stop.signal.throwIfAborted();
     // A checkpoint is needed even if nothing was selected, because chunks indexed since the last
     // one are still in the WAL.
     await this.#checkpoint();
+  }
+
+  /** Has the tenants' lines that are stored by now removed from the parts, in the background. */
+  async purgeStoredLines(tenants: Iterable<Tenant>): Promise<void> {
+    const { parts, lines } = this.#ingester;
+    for (const tenant of tenants) parts.purge(tenant);
+    // The next process goes on with it.
+    if (this.#phase.name === "running" && lines.parts.length > 0) await this.#checkpoint();
   }
 
   /** Lets queries of a loss's time range succeed again. Returns the loss, if there was one. */
@@ -187,6 +198,7 @@ export class IngesterLifecycle {
     const loss = this.losses?.current;
     if (loss === undefined) return undefined;
     // This removes the damaged files, which the next start would report again.
+    await this.#ingester.parts.tidy();
     await this.#checkpoint();
     await this.losses!.clear();
     this.#deps.logger.log("info", "the loss of the WAL's lines is accepted");
@@ -209,7 +221,7 @@ export class IngesterLifecycle {
     const flushes = flush || this.#wal === undefined;
     const done = new AbortController();
     if (flushes) void this.#logFlushProgress(done.signal);
-    await this.#loops;
+    await Promise.all([this.#loops, this.#ingester.indexer?.stop()]);
     try {
       if (flushes) {
         // The other replicas take over now, and leave out only the chunks that are indexed. The
@@ -217,15 +229,14 @@ export class IngesterLifecycle {
         if (this.flusher.sharing !== undefined) await this.flusher.uploadIndex().catch(() => {});
         await this.#flushWithRetries(retryMs);
         await this.#checkpoint();
+        await this.#checkpointer?.removeGuard();
       } else if (await this.flusher.uploadIndex()) {
-        await this.#checkpointAfterIndex();
+        await this.#tryCheckpoint();
       }
     } finally {
       done.abort();
       await this.#diskMonitor?.idle;
-      await this.#ingester.memory.idle;
-      await this.#ingester.liveIndex?.idle;
-      await this.#checkpointing;
+      await this.#checkpointer?.idle;
       await this.#wal?.close();
       this.#phase = { name: "stopped" };
     }
@@ -241,9 +252,7 @@ export class IngesterLifecycle {
   }
 
   #countUnstoredChunks(): number {
-    let count = 0;
-    for (const _ of unindexedChunks(this.#ingester)) count++;
-    return count;
+    return this.#ingester.listUnindexedChunks().length;
   }
 
   async #flushWithRetries(retryMs: number): Promise<void> {
@@ -280,32 +289,37 @@ export class IngesterLifecycle {
       meter,
       onDiskFull,
       lastSegment: Math.max(recorded?.lastSegment ?? -1, recorded?.checkpoint?.index ?? -1),
-      onSegmentUsed: (lastSegment) => this.losses?.noteSegment(lastSegment),
+      onSegmentUsed: async (lastSegment) => {
+        await Promise.all([this.#checkpointer!.addGuard(), this.losses?.noteSegment(lastSegment)]);
+      },
       recordsAcknowledged: this.losses !== undefined,
     });
-    this.#ingester.useWal(this.#wal, this.losses);
+    const { losses } = this;
+    this.#ingester.useWal({
+      wal: this.#wal,
+      checkpoint: () => this.#tryCheckpoint(),
+      ...(losses && { cover: losses.cover.bind(losses) }),
+    });
     this.#diskMonitor = new WalDiskMonitor({
       threshold: settings.wal.diskFullThreshold,
       clock,
       logger,
-      prepareWalReset: () => this.#ingester.prepareWalReset(),
+      isAllStored: () => this.#countUnstoredChunks() === 0,
+      parts: this.#ingester.parts,
       flusher: this.flusher,
       disk,
       wal: this.#wal,
       checkpoint: () => this.#checkpoint(),
-      measureSpill: () => ({
-        fileBytes: this.#spillFiles?.bytes ?? 0,
-        checkpointBytes: this.#ingester.memory.openDiskBytes,
-      }),
     });
   }
 
-  async #replay(disk: WalDisk): Promise<void> {
+  /** Returns whether the WAL has records of another format than this ingester writes. */
+  async #replay(disk: WalDisk): Promise<boolean> {
     const { logger, meter, clock } = this.#deps;
     const startMs = clock.ticksMs();
     meter.gauge("loki_ingester_wal_replay_active", 1);
     this.#phase = { name: "replaying", done: 0, total: 0 };
-    const recovery = this.#ingester.createRecovery(this.flusher);
+    const recovery = new Recovery(this.#ingester, this.flusher);
     const report = await recovery.run(disk, {
       expected: this.#identity?.value,
       onDamage: ({ segment, offset, kind, what }) =>
@@ -315,7 +329,7 @@ export class IngesterLifecycle {
       },
     });
     const { corrupt, torn, holes, segments, records, bytes } = report;
-    this.wasWalDamaged = corrupt > 0 || holes > 0;
+    this.wasWalDamaged ||= corrupt > 0 || holes > 0;
     const { entries, duplicateGroups, orphanedGroups } = recovery.counts;
     const tookMs = clock.ticksMs() - startMs;
     recordReplayMetrics(meter, this.#ingester.instances(), {
@@ -325,7 +339,7 @@ export class IngesterLifecycle {
       corrupt: corrupt + holes,
       tookMs,
     });
-    if (report.records === 0 && report.damage.length === 0) return;
+    if (report.records === 0 && report.damage.length === 0) return false;
     logger.log("info", "WAL replayed", {
       segments,
       records,
@@ -336,91 +350,67 @@ export class IngesterLifecycle {
       torn,
       holes,
     });
+    return recovery.hasOlderFormat;
   }
 
   /** The periodic sweep. It also catches up on what an outage of the store has left undone. */
   async #sweep(): Promise<void> {
-    const { memory } = this.#ingester;
-    const { settings, clock } = this.#deps;
-    // Closed chunks count as a backlog, which must not grow needlessly during an outage.
-    if (!settings.isReplicated && this.canUpload)
-      await closeChunksEarly(
-        this.#ingester.instances(),
-        settings,
-        new Pacer(clock, undefined, "flush"),
-      );
-    const isBehind = memory.spilledBytes > BEHIND_FRACTION * memory.holder.maxBytes;
-    const uploadIndex =
-      isBehind || this.#isCheckpointPostponed || this.#storeHealth.hasFailedUpload;
+    const ingester = this.#ingester;
+    const isBehind = ingester.measureBacklog() > BEHIND_FRACTION * ingester.memory.holder.maxBytes;
+    const uploadIndex = isBehind || this.#storeHealth.hasFailedUpload;
     await this.flusher.sweep({ uploadIndex, isUrgent: uploadIndex, signal: this.#stop.signal });
     // Another replica may have stored the chunks that failed here.
     if (this.#storeHealth.hasFailedUpload && !this.#hasChunksToStore())
       this.#storeHealth.forgetFailedUploads();
-    if (this.#isCheckpointPostponed) await this.#checkpointUnlessBehind();
   }
 
   #hasChunksToStore(): boolean {
-    for (const { chunk } of unindexedChunks(this.#ingester)) if (chunk.closed) return true;
-    return false;
+    return this.#ingester.listUnindexedChunks().some(({ closed }) => closed);
   }
 
   /** Watches the store, and the memory and disk space of the lines that wait for it. */
   async #checkBacklog(): Promise<void> {
     const ingester = this.#ingester;
     this.#storeHealth.check();
-    await ingester.memory.check();
-    ingester.backlog.update(ingester.memory.spilledBytes, {
-      isStoreDown: this.#storeHealth.outageMs > 0,
-    });
+    const { meter } = this.#deps;
+    ingester.memory.measure();
+    ingester.memory.relieve();
+    const backlogBytes = ingester.measureBacklog();
+    meter.gauge("lokits_ingester_spilled_bytes", backlogBytes);
+    meter.gauge("lokits_ingester_spill_files_bytes", ingester.parts.fileBytes);
+    const isStoreDown = this.#storeHealth.outageMs > 0;
+    ingester.backlog.update(backlogBytes, { isStoreDown });
     const isNearlyFull = (await this.#diskMonitor?.isNearlyFull()) ?? false;
-    // The remaining space is kept for the spill and the checkpoint that a restart needs.
-    ingester.isDiskFull =
-      isNearlyFull && (this.#storeHealth.outageMs > 0 || isBacklogTooLarge(ingester));
-    const needsSpace = isNearlyFull || this.#wal?.failing === true;
-    if (needsSpace) {
-      ingester.memory.reclaimSoon();
-      ingester.liveIndex?.leaveDisk();
-    }
-    await this.#spillFiles?.removeRetired({ skipGracePeriod: needsSpace });
+    this.#needsSpace = isNearlyFull || this.#wal?.failing === true;
+    const isBehind = backlogBytes > ingester.memory.holder.maxBytes;
+    ingester.isDiskFull = isNearlyFull && (isStoreDown || isBehind);
+    if (this.#needsSpace) await ingester.indexer?.leaveDisk(this.#disk!);
   }
 
-  async #checkpointUnlessBehind(): Promise<void> {
-    this.#isCheckpointPostponed = isBacklogTooLarge(this.#ingester);
-    if (!this.#isCheckpointPostponed) await this.#checkpoint();
+  async #tidyParts(): Promise<void> {
+    const { parts } = this.#ingester;
+    await parts.tidy({ needsSpace: this.#needsSpace, signal: this.#stop.signal });
+    if (parts.hasRetiredListedParts && !this.#stop.signal.aborted) await this.#tryCheckpoint();
   }
 
-  /** Removes indexed chunks from the WAL, since a replay would count and store them twice. */
-  async #checkpointAfterIndex(): Promise<void> {
+  /** A buffer that fills is sealed without this, and then has had a checkpoint lately. */
+  async #checkpointIfIdle(): Promise<void> {
+    const { lines } = this.#ingester;
+    const isIdle = lines.buffer.number === this.#bufferAtLastPeriod;
+    if (isIdle) await this.#ingester.seal();
+    if (isIdle) lines.dropSpareBuffer();
+    this.#bufferAtLastPeriod = lines.buffer.number;
+  }
+
+  async #tryCheckpoint(): Promise<void> {
     const { logger } = this.#deps;
-    await this.#checkpointUnlessBehind().catch((error) =>
+    await this.#checkpoint().catch((error) =>
       logger.log("warn", "checkpoint failed, will retry with the next one", { err: error }),
     );
   }
 
-  #checkpoint(): Promise<void> {
-    this.#queuedCheckpoint ??= this.#checkpointing.then(() => {
-      this.#queuedCheckpoint = undefined;
-      return this.#writeCheckpoint();
-    });
-    this.#checkpointing = this.#queuedCheckpoint.catch(() => {});
-    return this.#queuedCheckpoint;
-  }
-
-  async #writeCheckpoint(): Promise<void> {
-    if (this.#wal === undefined || this.#disk === undefined) return;
-    const { meter, clock } = this.#deps;
-    const startMs = clock.ticksMs();
-    meter.count("loki_ingester_checkpoint_creations_total", 1);
-    try {
-      const written = await checkpoint(this.#ingester, this.#wal, this.#disk);
-      await Promise.all([this.#identity?.update({ checkpoint: written }), this.losses?.narrow()]);
-    } catch (error) {
-      meter.count("loki_ingester_checkpoint_creations_failed_total", 1);
-      throw error;
-    }
-    const seconds = (clock.ticksMs() - startMs) / 1000;
-    meter.observe("loki_ingester_checkpoint_duration_seconds", seconds);
-    await this.#schedule.noteWritten();
+  async #checkpoint(): Promise<void> {
+    if (this.#wal !== undefined) await this.#checkpointer!.run(this.#wal);
   }
 
   async #runPeriodically(periodMs: number, work: () => Promise<void>): Promise<void> {

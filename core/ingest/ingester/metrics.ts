@@ -4,8 +4,8 @@ import type { Tenant } from "../../model/tenant.ts";
 import { nsToMs } from "../../model/time.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { ChunkBuilder } from "../../storage/chunk/builder.ts";
+import type { FlushReason } from "../recent/planned-chunk.ts";
 import type { Instance } from "./instance.ts";
-import type { FlushReason } from "./stream.ts";
 
 const HOUR_MS = 3_600_000;
 
@@ -53,10 +53,10 @@ export function updateMemoryGauges(meter: Meter, instances: Iterable<Instance>):
   meter.gauge("loki_ingester_memory_streams_labels_bytes", labelBytes);
 }
 
-export function updateFlushQueueGauges(meter: Meter, streams: number): void {
+export function updateFlushQueueGauges(meter: Meter, chunks: number): void {
   // Loki 3 renamed this metric, so both names are reported.
-  meter.gauge("cortex_ingester_flush_queue_length", streams);
-  meter.gauge("loki_ingester_flush_queue_length", streams);
+  meter.gauge("cortex_ingester_flush_queue_length", chunks);
+  meter.gauge("loki_ingester_flush_queue_length", chunks);
 }
 
 export interface ReplayedWal {

@@ -13,21 +13,21 @@ import type { MessageInit, MessageOf } from "../../cluster/rpc/message.ts";
 import { REPLICA } from "../../cluster/rpc/methods.ts";
 import type { Network } from "../../cluster/rpc/quorum.ts";
 import type { STORED_CHUNKS_REQUEST, STORED_CHUNKS_RESPONSE } from "../../cluster/rpc/replica.ts";
-import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
+import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
-import { getOrInsert } from "../../model/maps.ts";
+import { getOrInsert, groupBy } from "../../model/maps.ts";
 import { literalTenant, SINGLE_TENANT, type Tenant } from "../../model/tenant.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { RingIdentity } from "../../ports/ring.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
 import { computeTimeBounds } from "../../storage/chunk/merge.ts";
-import type { DueStream } from "./flush-policy.ts";
+import type { Chunk, Stream } from "./active-stream.ts";
+import type { FindStoredRows } from "./chunk-uploader.ts";
 import type { Instance } from "./instance.ts";
 import type { Ownership } from "./ownership.ts";
 import type { IngesterSettings } from "./settings.ts";
 import { type ReportedChunk, StoredLines, type StoredLinesDeps } from "./stored-lines.ts";
-import type { MemChunk } from "./stream.ts";
 import { UploadLog } from "./upload-log.ts";
 
 export interface SharedFlushDeps extends Network, StoredLinesDeps {
@@ -36,6 +36,7 @@ export interface SharedFlushDeps extends Network, StoredLinesDeps {
   readonly holder: MemoryHolder;
   readonly findInstance: (tenant: Tenant) => Instance | undefined;
   readonly ownership: Ownership;
+  readonly settle: () => Promise<void> | undefined;
   /** Whether this ingester is running and its uploads succeed. */
   readonly canUpload: () => boolean;
   /** Starts uploading and indexing the closed chunks. */
@@ -43,8 +44,9 @@ export interface SharedFlushDeps extends Network, StoredLinesDeps {
 }
 
 /** A stream with the closed chunks that are due. */
-export interface DueChunks extends DueStream {
-  chunks: MemChunk[];
+interface DueChunks {
+  readonly stream: Stream;
+  readonly chunks: readonly Chunk[];
 }
 
 /** What one sweep has done and learned so far. */
@@ -53,11 +55,11 @@ export interface SweepState {
   /** The members that did not respond, and are not asked again. */
   readonly unreachable: Set<string>;
   /** Called when a chunk's lines are in the store, with the time at which they were indexed. */
-  readonly onStored: (stream: DueStream, chunk: MemChunk, indexedMs: number) => void;
+  readonly onStored: (chunk: Chunk, indexedMs: number) => void;
   /** The number of urgent chunks that another replica is about to store. */
   urgentCount: number;
-  /** The streams that may still wait for other replicas, in the order of the monotonic times of asking. */
-  readonly deferred: { readonly streams: readonly DueStream[]; readonly askedMs: number }[];
+  /** The chunks that may still wait for other replicas, in the order of the monotonic times of asking. */
+  readonly deferred: { readonly chunks: readonly Chunk[]; readonly askedMs: number }[];
 }
 
 interface Findings {
@@ -84,8 +86,6 @@ const MAX_URGENT_WAIT_MS = 120_000;
  * would keep each other busy.
  */
 const MIN_SWEEP_INTERVAL_MS = 200;
-/** Bounds the chunks that are read from the store at once. */
-const MAX_READ_BYTES = 8 << 20;
 
 export class SharedFlush {
   readonly log: UploadLog;
@@ -104,38 +104,46 @@ export class SharedFlush {
     this.#storedLines = new StoredLines(deps);
   }
 
-  /** Leaves in `chunks` only what this replica must upload now. It never rejects. */
-  async selectUploads(streams: readonly DueChunks[], sweep: SweepState): Promise<void> {
-    const { settings, logger, clock } = this.#deps;
-    this.#markOverdue(streams);
+  /** Returns the closed chunks that this replica must upload now. It never rejects. */
+  async selectUploads(chunks: readonly Chunk[], sweep: SweepState): Promise<Chunk[]> {
+    const { settings, clock, settle } = this.#deps;
+    this.#markOverdue(chunks);
     const nowMs = clock.ticksMs();
-    const isWaiting = ({ deferredMs = -Infinity, urgentSinceMs }: MemChunk) =>
+    const isWaiting = ({ deferredMs = -Infinity, urgentSinceMs }: Chunk) =>
       urgentSinceMs === undefined && nowMs - deferredMs < MIN_ASK_INTERVAL_MS;
-    for (const due of streams) if (due.chunks.every(isWaiting)) due.chunks = [];
+    const streams = Array.from(groupBy(chunks, ({ stream }) => stream))
+      .map(([stream, due]) => ({ stream, chunks: due }))
+      .filter((due) => !due.chunks.every(isWaiting));
+    // The digests count duplicates until they have been dropped.
+    await settle()?.catch(this.#logFailure);
     const findings = await this.#askReplicas(streams, sweep);
-    const select = async (due: DueChunks) => {
-      const { stored, awaited } = findings.get(due)!;
-      try {
-        if (stored.length > 0) await this.#storedLines.subtract(due, stored, sweep);
-      } catch (err) {
-        logger.log("debug", "failed to read the chunk of another replica", { err });
-      }
-      due.chunks = due.chunks.filter((chunk) => {
+    const own = new Set<Chunk>();
+    const select = async ([due, { stored, awaited }]: [DueChunks, Findings]) => {
+      for (const chunk of due.chunks) {
+        // Most requests of a flush are these. Each response would start the next, past the scheduler.
+        if (stored.length > 0) await sweep.pacer.step();
+        const indexedMs = await this.#storedLines.findEqual(chunk, stored).catch(this.#logFailure);
         chunk.deferredMs = undefined;
-        if (awaited.length === 0 || !this.#mayWait(chunk, awaited)) return true;
-        if (chunk.urgentSinceMs !== undefined) sweep.urgentCount++;
-        chunk.deferredMs = nowMs;
-        return false;
-      });
+        if (indexedMs !== undefined) sweep.onStored(chunk, indexedMs);
+        else if (awaited.length === 0 || !this.#mayWait(chunk, awaited)) own.add(chunk);
+        else chunk.deferredMs = nowMs;
+        if (chunk.deferredMs !== undefined && chunk.urgentSinceMs !== undefined)
+          sweep.urgentCount++;
+      }
     };
-    await forEachConcurrent([...findings.keys()], select, {
-      concurrency: settings.concurrentFlushes,
-      maxBytes: MAX_READ_BYTES,
-      sizeOf: ({ chunks }) => chunks[0]?.builder.compressedSize ?? 0,
-    });
-    const unstored = streams.filter(({ stream }) => stream.chunks.some(isUnstored));
-    if (unstored.length > 0) sweep.deferred.push({ streams: unstored, askedMs: nowMs });
+    await mapConcurrent([...findings], settings.concurrentFlushes, select);
+    const unstored = chunks.filter(isUnstored);
+    if (unstored.length > 0) sweep.deferred.push({ chunks: unstored, askedMs: nowMs });
+    return chunks.filter((chunk) => own.has(chunk));
   }
+
+  /** After a failure, all rows are uploaded. */
+  readonly findStoredRows: FindStoredRows = (chunk) =>
+    this.#storedLines.findStoredRows(chunk).catch(this.#logFailure);
+
+  readonly #logFailure = (err: unknown): undefined => {
+    this.#deps.logger.log("debug", "failed to read the chunk of another replica", { err });
+  };
 
   /**
    * Adopts what the other replicas have stored of the chunks that a long sweep has left to them. If
@@ -144,13 +152,9 @@ export class SharedFlush {
   async revisitDeferred(sweep: SweepState): Promise<void> {
     const dueMs = this.#deps.clock.ticksMs() - REVISIT_INTERVAL_MS;
     while (sweep.deferred.length > 0 && sweep.deferred[0]!.askedMs <= dueMs) {
-      const streams = sweep.deferred.shift()!.streams.map(({ instance, stream }) => ({
-        instance,
-        stream,
-        chunks: stream.chunks.filter(isUnstored),
-      }));
+      const chunks = sweep.deferred.shift()!.chunks.filter(isUnstored);
       // They are counted in `urgentCount` already, and the next sweep uploads what remains.
-      await this.selectUploads(streams, { ...sweep });
+      await this.selectUploads(chunks, { ...sweep });
     }
   }
 
@@ -192,9 +196,8 @@ export class SharedFlush {
     const isAhead = canUpload() && !others.slice(0, rank).some(({ id }) => id === callerId);
     let isPending = false;
     for (const chunk of stream.chunks) {
-      if (chunk.indexed || chunk.builder.rows === 0) continue;
-      const { minTime, maxTime } = chunk.builder.bounds();
-      if (maxTime < request.minTime || minTime > request.maxTime) continue;
+      const { indexed, minTime, maxTime } = chunk;
+      if (indexed || maxTime < request.minTime || minTime > request.maxTime) continue;
       isPending = isAhead;
       if (!request.isUrgent) continue;
       if (!chunk.closed) chunk.closeReason = "forced";
@@ -207,20 +210,17 @@ export class SharedFlush {
   }
 
   /** By this time, the other replica would normally have closed, uploaded and indexed the lines. */
-  #markOverdue(streams: readonly DueChunks[]): void {
+  #markOverdue(chunks: readonly Chunk[]): void {
     const { clock, settings } = this.#deps;
     const { maxChunkAgeMs, chunkIdlePeriodMs, indexUploadPeriodMs } = settings;
     const nowMs = clock.ticksMs();
-    for (const { chunks } of streams) {
-      for (const chunk of chunks) {
-        chunk.dueSinceMs ??= nowMs;
-        if (nowMs - chunk.dueSinceMs > maxChunkAgeMs + chunkIdlePeriodMs + indexUploadPeriodMs)
-          chunk.urgentSinceMs ??= nowMs;
-      }
+    for (const chunk of chunks) {
+      if (nowMs - chunk.dueSinceMs! > maxChunkAgeMs + chunkIdlePeriodMs + indexUploadPeriodMs)
+        chunk.urgentSinceMs ??= nowMs;
     }
   }
 
-  #mayWait({ urgentSinceMs }: MemChunk, awaited: readonly string[]): boolean {
+  #mayWait({ urgentSinceMs }: Chunk, awaited: readonly string[]): boolean {
     if (urgentSinceMs === undefined) return true;
     const nowMs = this.#deps.clock.ticksMs();
     const progressMs = Math.max(
@@ -239,9 +239,8 @@ export class SharedFlush {
     const othersLeaving = leaving.filter(({ id }) => id !== ownership.selfId);
     const isLeaving = othersLeaving.length < leaving.length;
     for (const due of streams) {
-      if (due.chunks.length === 0) continue;
       findings.set(due, { stored: [], awaited: [] });
-      const { others } = ownership.locate(due.instance.tenant, due.stream);
+      const { others } = ownership.locate(due.stream.tenant, due.stream);
       for (const member of [...others, ...othersLeaving])
         getOrInsert(byMember, member.id, () => ({ member, streams: [] })).streams.push(due);
     }
@@ -269,14 +268,11 @@ export class SharedFlush {
     { findings, isLeaving }: { findings: ReadonlyMap<DueChunks, Findings>; isLeaving: boolean },
   ): Promise<void> {
     const { peers, clock, ownership } = this.#deps;
-    const streams = batch.map(({ instance, stream, chunks }) => ({
-      tenant: instance.tenant,
+    const streams = batch.map(({ stream, chunks }) => ({
+      tenant: stream.tenant,
       labels: stream.labelText,
       isUrgent: chunks.some(({ urgentSinceMs }) => urgentSinceMs !== undefined),
-      ...computeTimeBounds(
-        chunks.map(({ builder }) => builder.bounds()),
-        undefined,
-      ),
+      ...computeTimeBounds(chunks, undefined),
     }));
     const { streams: responses, uploadCount } = await callUnary(
       peers.getPeer(address, id),
@@ -290,7 +286,7 @@ export class SharedFlush {
     for (const { position, isPending, chunks } of responses) {
       const due = batch[position]!;
       const { stored, awaited } = findings.get(due)!;
-      const { rank, others } = ownership.locate(due.instance.tenant, due.stream);
+      const { rank, others } = ownership.locate(due.stream.tenant, due.stream);
       // Both must agree on their order, so that two replicas never wait for each other.
       if (isPending && others.slice(0, rank).some((other) => other.id === id)) awaited.push(id);
       for (const { minTime, maxTime, fingerprint, a, b, ageMs, index, ...ref } of chunks) {
@@ -306,9 +302,9 @@ export function serveSharedFlush(getSharing: () => SharedFlush | undefined): Rpc
   return handleUnary(REPLICA.storedChunks, async (request) => getSharing()?.respond(request) ?? {});
 }
 
-/** Whether a chunk is due, and neither uploaded nor adopted. */
-function isUnstored({ dueSinceMs, flushedMs }: MemChunk): boolean {
-  return dueSinceMs !== undefined && flushedMs === undefined;
+/** Whether a chunk is neither uploaded nor adopted. */
+function isUnstored({ flushedMs }: Chunk): boolean {
+  return flushedMs === undefined;
 }
 
 function* splitRequests(streams: readonly DueChunks[]): Generator<DueChunks[]> {

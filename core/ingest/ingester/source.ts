@@ -1,5 +1,5 @@
 /**
- * Lets queries read the ingester's in-memory chunks through `LogSource`, the interface that the
+ * Lets queries read the ingester's unflushed chunks through `LogSource`, the interface that the
  * object store also offers them. Each method takes a `Select`, which names the tenant, the label
  * matchers and the time range. `streams` returns handles for reading lines. The other methods serve
  * the label, series and volume endpoints without reading any lines.
@@ -11,29 +11,17 @@ import { checkPassSize, filterPass } from "../../lib/labels/stream-pass.ts";
 import type { StreamId } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
 import { nsToMs, nsToMsCeil } from "../../model/time.ts";
-import type { Codecs } from "../../ports/codecs.ts";
-import type {
-  LogSource,
-  ReadHints,
-  Select,
-  Span,
-  StreamSpans,
-  StreamVolume,
-} from "../../ports/log-source.ts";
-import { estimateVolume } from "../../storage/store/index/estimate-volume.ts";
+import type { LogSource, Select, Span, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
+import {
+  estimateVolume,
+  roundToKb,
+  SMALL_BYTES,
+} from "../../storage/store/index/estimate-volume.ts";
 import { sortByBytes } from "../../storage/tsdb/strings.ts";
-import { ChunkSpan } from "./chunk-span.ts";
+import type { SpanLister } from "../recent/listing.ts";
+import type { Chunk, Stream } from "./active-stream.ts";
 import type { Ingester } from "./ingester.ts";
 import type { Instance } from "./instance.ts";
-import { IngesterRunListing } from "./run-listing.ts";
-import { SegmentMatches } from "./segment-matches.ts";
-import type { MemChunk, Stream } from "./stream.ts";
-import {
-  type InnerRange,
-  roundSizeLikeIndex,
-  summaryIfWithin,
-  toInnerRange,
-} from "./stream-summary.ts";
 
 /**
  * Above this many streams per label value, probing each value is cheaper than scanning all streams.
@@ -41,8 +29,8 @@ import {
 const STREAMS_PER_VALUE = 4;
 /** The number of streams that are listed between chances to yield to the event loop. */
 const STREAMS_PER_STEP = 256;
-/** The memory of a listed stream with its span, and with its direct run in the index scan. */
-const SCANNED_STREAM_BYTES = 200;
+/** The memory of a listed stream, besides its spans. */
+const LISTED_STREAM_BYTES = 100;
 
 export class IngesterSource implements LogSource {
   readonly #ingester: Ingester;
@@ -51,51 +39,36 @@ export class IngesterSource implements LogSource {
     this.#ingester = ingester;
   }
 
-  async streams(select: Select, hints: ReadHints = {}): Promise<StreamSpans[]> {
-    const instance = this.#ingester.find(select.tenant);
+  async streams(select: Select): Promise<StreamSpans[]> {
+    const ingester = this.#ingester;
+    const instance = ingester.find(select.tenant);
     if (instance === undefined) return [];
-    const { clock, codecs } = this.#ingester.deps;
-    const pacer = new Pacer(clock, select.signal);
+    const pacer = new Pacer(ingester.deps.clock, select.signal);
     const streams = selectStreams(instance, select);
-    // A query that allows no runs does not use the index.
-    if (hints.allowsRuns) await this.#ingester.liveIndex?.catchUp(instance, streams, select);
-    const searchGroup = hints.groupFilter?.(new Set(instance.index.names()));
-    const matches = searchGroup && new SegmentMatches(searchGroup, select);
-    const { directRuns } = hints;
-    const runListing =
-      directRuns && streams.length >= directRuns.minStreams
-        ? new IngesterRunListing(select, directRuns.maxChunkRows, codecs)
-        : undefined;
+    const lister = await ingester.prepareQuery(select, streams);
     const found: StreamSpans[] = [];
-    // A chunk may leave memory while this loop yields. Its lines are not missed, because it is then
-    // in the store, which is queried afterwards.
+    // A chunk may be released while this loop yields. Its lines are not missed, because it is then in
+    // the store, which is queried afterwards.
     for (let first = 0; first < streams.length; first += STREAMS_PER_STEP) {
       await pacer.step();
-      const batch = streams.slice(first, first + STREAMS_PER_STEP);
-      await matches?.search(batch, pacer);
       const countBefore = found.length;
-      addSpans(found, batch, { select, codecs, matches, runListing });
-      select.memory?.reserve(SCANNED_STREAM_BYTES * (found.length - countBefore));
+      addSpans(found, streams.slice(first, first + STREAMS_PER_STEP), lister, select);
+      select.memory?.reserve(LISTED_STREAM_BYTES * (found.length - countBefore));
     }
-    const hasLinesInRange = found.length > 0 || matches?.hasSearched;
-    if (hasLinesInRange) this.#ingester.liveIndex?.noteQuery(instance);
     return found;
   }
 
   async labelNames(select: Select): Promise<string[]> {
-    const innerRange = toInnerRange(select);
+    const range = toOuterRange(select);
     const index = this.#ingester.find(select.tenant)?.index;
     if (index !== undefined && select.matchers.length === 0) {
-      return index
-        .names()
-        .filter((name) => anyValueOverlaps(index.postings(name), select, innerRange));
+      return index.names().filter((name) => anyValueOverlaps(index.postings(name), range));
     }
     const names = new Set<string>();
     let lastLabels: Labels = [];
     for (const stream of this.#findMatchingStreams(select)) {
       // Consecutive streams usually have the same names, which makes further checks unnecessary.
-      if (haveSameNames(lastLabels, stream.labels) || !streamOverlaps(stream, select, innerRange))
-        continue;
+      if (haveSameNames(lastLabels, stream.labels) || !streamOverlaps(stream, range)) continue;
       lastLabels = stream.labels;
       for (const [name] of lastLabels) names.add(name);
     }
@@ -103,23 +76,23 @@ export class IngesterSource implements LogSource {
   }
 
   async labelValues(select: Select, name: string): Promise<string[]> {
-    const innerRange = toInnerRange(select);
+    const range = toOuterRange(select);
     const index = this.#ingester.find(select.tenant)?.index;
     if (index !== undefined && select.matchers.length === 0) {
       const groups = index.sortedPostings(name);
       if (groups.length * STREAMS_PER_VALUE < index.size) {
-        return listValues(groups.filter((group) => valueOverlaps(group, select, innerRange)));
+        return listValues(groups.filter((group) => valueOverlaps(group, range)));
       }
       // Scans in insertion order for memory locality.
       const outOfRange = new Set<Stream>();
       for (const stream of index.values())
-        if (!streamOverlaps(stream, select, innerRange)) outOfRange.add(stream);
+        if (!streamOverlaps(stream, range)) outOfRange.add(stream);
       if (outOfRange.size === 0) return listValues(groups);
       return listValues(groups.filter(([, streams]) => !isSubset(streams, outOfRange)));
     }
     const values = new Set<string>();
     for (const stream of this.#findMatchingStreams(select)) {
-      if (streamOverlaps(stream, select, innerRange)) values.add(labelValue(stream.labels, name));
+      if (streamOverlaps(stream, range)) values.add(labelValue(stream.labels, name));
     }
     // The empty value comes from streams that lack the label.
     values.delete("");
@@ -127,10 +100,10 @@ export class IngesterSource implements LogSource {
   }
 
   async series(select: Select): Promise<StreamId[]> {
-    const innerRange = toInnerRange(select);
+    const range = toOuterRange(select);
     const found: StreamId[] = [];
     for (const stream of this.#findMatchingStreams(select)) {
-      if (streamOverlaps(stream, select, innerRange)) found.push(stream);
+      if (streamOverlaps(stream, range)) found.push(stream);
     }
     return found;
   }
@@ -140,26 +113,18 @@ export class IngesterSource implements LogSource {
     const volumes: StreamVolume[] = [];
     const { from, through, wholeKb = false } = select;
     const bounds = { fromMs: nsToMs(from), throughMs: nsToMs(through) + 1, wholeKb };
-    const innerRange = toInnerRange(select);
+    await this.#ingester.lines.settle();
     for (const stream of this.#findMatchingStreams(select)) {
-      const summary = summaryIfWithin(stream, innerRange);
-      if (summary !== undefined) {
-        if (summary.chunks > 0) volumes.push(summary);
-        continue;
-      }
       let chunks = 0;
       let entries = 0;
       let bytes = 0;
       for (const chunk of stream.chunks) {
-        const { builder } = chunk;
-        if (chunk.flushedMs !== undefined || builder.rows === 0) continue;
-        const { minTime, maxTime } = builder.bounds();
-        if (maxTime < from || minTime >= through) continue;
+        const { flushedMs, minTime, maxTime } = chunk;
+        if (flushedMs !== undefined || maxTime < from || minTime >= through) continue;
         const isWhole = minTime >= from && maxTime < through;
-        const size = builder.uncompressedSize;
         // A chunk that lies entirely within the range needs no estimate.
         const share = isWhole
-          ? { entries: builder.rows, bytes: roundSizeLikeIndex(size) }
+          ? { entries: chunk.rows, bytes: roundSizeLikeIndex(chunk.bytes) }
           : estimateVolume([toIndexEntry(chunk)], bounds);
         chunks++;
         entries += share.entries;
@@ -183,44 +148,25 @@ export function selectStreams({ index }: Instance, { matchers, wants, pass }: Se
   return streams;
 }
 
-interface Listing {
-  readonly select: Select;
-  readonly codecs: Codecs;
-  readonly matches: SegmentMatches | undefined;
-  readonly runListing: IngesterRunListing | undefined;
-}
-
 /** Appends to `found` the streams that have spans in the query's range. */
 function addSpans(
   found: StreamSpans[],
   streams: readonly Stream[],
-  { select, codecs, matches, runListing }: Listing,
+  lister: SpanLister,
+  { stats }: Select,
 ): void {
-  const directChunks = runListing?.chooseChunks(streams);
-  for (let index = 0; index < streams.length; index++) {
-    const stream = streams[index]!;
+  for (const stream of streams) {
     let spans: Span[] | undefined;
-    const { chunks } = stream;
-    for (let position = 0; position < chunks.length; position++) {
-      const chunk = chunks[position]!;
-      if (matches?.rulesOut(chunk)) continue;
-      const added =
-        chunk === directChunks?.[index]
-          ? runListing!.listSpans(chunk)
-          : listSnapshot(chunk, select, codecs);
-      if (added === undefined) continue;
+    for (const chunk of stream.chunks) {
+      const span = lister.createSpan(chunk);
+      if (span === undefined) continue;
       // Most streams have one span, and an array literal allocates no spare room.
-      if (spans === undefined) spans = added;
-      else spans.push(...added);
-      if (select.stats !== undefined) select.stats.ingesterChunks++;
+      if (spans === undefined) spans = [span];
+      else spans.push(span);
+      if (stats !== undefined) stats.ingesterChunks++;
     }
     if (spans !== undefined) found.push({ stream, spans });
   }
-}
-
-function listSnapshot(chunk: MemChunk, select: Select, codecs: Codecs): Span[] | undefined {
-  const span = ChunkSpan.create(chunk, select, codecs);
-  return span && [span];
 }
 
 function haveSameNames(a: Labels, b: Labels): boolean {
@@ -240,44 +186,50 @@ function isSubset(streams: Iterable<Stream>, others: ReadonlySet<Stream>): boole
 
 function anyValueOverlaps(
   values: Iterable<readonly [string, Iterable<Stream>]>,
-  select: Select,
-  innerRange: InnerRange,
+  range: OuterRange,
 ): boolean {
-  for (const value of values) if (valueOverlaps(value, select, innerRange)) return true;
+  for (const value of values) if (valueOverlaps(value, range)) return true;
   return false;
 }
 
 /** Whether any stream with this value overlaps the range. Usually the first does. */
 function valueOverlaps(
   [, streams]: readonly [string, Iterable<Stream>],
-  select: Select,
-  innerRange: InnerRange,
+  range: OuterRange,
 ): boolean {
-  for (const stream of streams) if (streamOverlaps(stream, select, innerRange)) return true;
-  return false;
-}
-
-function streamOverlaps(stream: Stream, select: Select, innerRange: InnerRange): boolean {
-  // Fast path: the whole stream usually lies within the range.
-  if (summaryIfWithin(stream, innerRange) !== undefined) return true;
-  for (const chunk of stream.chunks) if (chunkOverlapsInMs(chunk, select)) return true;
+  for (const stream of streams) if (streamOverlaps(stream, range)) return true;
   return false;
 }
 
 /**
- * Whether a chunk overlaps the range at millisecond precision, like the index. Nanoseconds would be
- * too strict: Grafana truncates a line's timestamp to milliseconds when it requests that line's
- * labels.
+ * Compares at millisecond precision, like the index. Nanoseconds would be too strict: Grafana truncates
+ * a line's timestamp to milliseconds when it requests that line's labels.
  */
-function chunkOverlapsInMs({ builder }: MemChunk, { from, through }: Select): boolean {
-  if (builder.rows === 0) return false;
-  const { minTime, maxTime } = builder.bounds();
-  return nsToMsCeil(maxTime) >= nsToMs(from) && nsToMs(minTime) < nsToMsCeil(through);
+function streamOverlaps({ chunks }: Stream, { fromMs, throughMs }: OuterRange): boolean {
+  for (const chunk of chunks) {
+    if (chunk.lastMs < fromMs || chunk.firstMs > throughMs) continue;
+    if (chunk.firstMs < throughMs || nsToMs(chunk.minTime) < throughMs) return true;
+  }
+  return false;
+}
+
+/** The query's range, widened to whole milliseconds. */
+interface OuterRange {
+  readonly fromMs: number;
+  readonly throughMs: number;
+}
+
+function toOuterRange({ from, through }: Select): OuterRange {
+  return { fromMs: nsToMs(from), throughMs: nsToMsCeil(through) };
+}
+
+/** Rounds to whole KiB like the index, except for small chunks, where the error would be large. */
+function roundSizeLikeIndex(bytes: number): number {
+  return bytes < SMALL_BYTES ? bytes : roundToKb(bytes) * 1024;
 }
 
 /** Returns the chunk's index entry, without rounding the size of a small chunk. */
-function toIndexEntry({ builder }: MemChunk) {
-  const { minTime, maxTime } = builder.bounds();
-  const kb = roundSizeLikeIndex(builder.uncompressedSize) / 1024;
-  return { fromMs: nsToMs(minTime), throughMs: nsToMsCeil(maxTime), kb, entries: builder.rows };
+function toIndexEntry({ minTime, lastMs, bytes, rows }: Chunk) {
+  const kb = roundSizeLikeIndex(bytes) / 1024;
+  return { fromMs: nsToMs(minTime), throughMs: lastMs, kb, entries: rows };
 }

@@ -5,21 +5,18 @@
  * store and index, so replicas that differ in either keep uploading everything.
  */
 
-import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { Block } from "../../model/block.ts";
 import { newScanStats } from "../../model/stats.ts";
 import type { Meter } from "../../ports/meter.ts";
+import { identityOrder, pickRows } from "../../storage/chunk/sort.ts";
 import { hashRows } from "../../storage/segment/digests.ts";
 import type { UploadedChunks } from "../../storage/store/index/uploaded-chunks.ts";
 import type { Buckets } from "../../storage/store/objects/buckets.ts";
-import { ChunkDigests } from "./chunk-digests.ts";
-import { type ChunkFactory, type ChunkFactoryDeps, createChunkFactory } from "./chunk-factory.ts";
-import type { DueStream } from "./flush-policy.ts";
+import type { Chunk } from "./active-stream.ts";
 import type { StoreBinding } from "./store-binding.ts";
-import type { MemChunk } from "./stream.ts";
 import type { UploadRecord } from "./upload-log.ts";
 
-export interface StoredLinesDeps extends ChunkFactoryDeps {
+export interface StoredLinesDeps {
   readonly buckets: Pick<Buckets, "isMissing" | "spans">;
   readonly uploaded: Pick<UploadedChunks, "adopt">;
   readonly storeBinding: Pick<StoreBinding, "describeIndex" | "readsIndex">;
@@ -31,155 +28,80 @@ export interface ReportedChunk extends UploadRecord {
   readonly index: readonly string[];
 }
 
-interface Subtraction {
-  readonly pacer: { step(): Promise<void> | undefined };
-  readonly onStored: (stream: DueStream, chunk: MemChunk, indexedMs: number) => void;
-}
-
 export class StoredLines {
   readonly #deps: StoredLinesDeps;
-  readonly #newChunk: ChunkFactory;
+  /** The stored chunks that have some of a chunk's lines, or may have. */
+  readonly #overlapping = new WeakMap<Chunk, readonly UploadRecord[]>();
 
   constructor(deps: StoredLinesDeps) {
     this.#deps = deps;
-    this.#newChunk = createChunkFactory(deps);
   }
 
-  /** Replaces each of `due.chunks` by what is left to upload of it, also if it rejects midway. */
-  async subtract(
-    due: DueStream & { chunks: MemChunk[] },
-    all: readonly ReportedChunk[],
-    { pacer, onStored }: Subtraction,
-  ): Promise<void> {
-    const records: UploadRecord[] = [];
-    for (const record of all) {
-      if (record.fingerprint !== due.stream.fingerprint) continue;
-      if (await this.#deps.storeBinding.readsIndex(record.ref, record.index)) records.push(record);
+  /**
+   * Returns when the chunk was indexed, if another replica has stored exactly its lines. Otherwise it
+   * notes the stored chunks that `findStoredRows` will compare.
+   */
+  async findEqual(chunk: Chunk, reported: readonly ReportedChunk[]): Promise<number | undefined> {
+    const { storeBinding, buckets } = this.#deps;
+    const { tenant, fingerprint } = chunk.stream;
+    const overlapping: UploadRecord[] = [];
+    for (const record of reported) {
+      const overlaps = record.maxTime >= chunk.minTime && record.minTime <= chunk.maxTime;
+      if (record.fingerprint !== fingerprint || !overlaps) continue;
+      if (await storeBinding.readsIndex(record.ref, record.index)) overlapping.push(record);
     }
-    /** The hashes of the stored chunks that the last chunk overlapped, since the next may too. */
-    let hashes = new Map<UploadRecord, HashSet>();
-    for (const chunk of [...due.chunks]) {
-      const { minTime, maxTime } = chunk.builder.bounds();
-      const overlapping = records.filter(
-        (record) =>
-          record.maxTime >= minTime &&
-          record.minTime <= maxTime &&
-          !chunk.comparedWith?.includes(record.ref.checksum),
-      );
-      if (overlapping.length === 0) continue;
-      const equal = overlapping.find((record) => isEqual(record, chunk));
-      let rest: MemChunk | undefined;
-      if (equal !== undefined) {
-        const location = {
-          tenant: due.instance.tenant,
-          fingerprint: equal.fingerprint,
-          ref: equal.ref,
-        };
-        // Most requests of a flush are these. Each response would start the next, past the scheduler.
-        await pacer.step();
-        if (await this.#deps.buckets.isMissing(location)) continue;
-        chunk.storedAs = equal.ref;
-      } else {
-        const earlier = hashes;
-        hashes = new Map();
-        for (const record of overlapping)
-          hashes.set(record, earlier.get(record) ?? (await this.#readHashes(due, record, pacer)));
-        rest = await this.#copyOtherRows(chunk, [...hashes.values()], pacer);
-        const checksums = overlapping.map(({ ref }) => ref.checksum);
-        if (rest !== undefined) rest.comparedWith = [...(chunk.comparedWith ?? []), ...checksums];
-        if (rest === chunk) continue;
-      }
-      const used = equal === undefined ? overlapping : [equal];
-      this.#replace(due, chunk, rest, used);
-      onStored(due, chunk, Math.max(...used.map(({ indexedMs }) => indexedMs)));
+    const equal = overlapping.find((record) => isEqual(record, chunk));
+    if (equal === undefined) {
+      this.#overlapping.set(chunk, overlapping);
+      return undefined;
     }
+    if (await buckets.isMissing({ tenant, fingerprint, ref: equal.ref })) return undefined;
+    chunk.storedAs = equal.ref;
+    this.#adopt(chunk, [equal], "digest");
+    return equal.indexedMs;
   }
 
-  /** This is one step, so that a checkpoint has either the chunk or its rest. */
-  #replace(
-    { instance, stream, chunks }: DueStream & { chunks: MemChunk[] },
-    chunk: MemChunk,
-    rest: MemChunk | undefined,
-    used: readonly UploadRecord[],
-  ): void {
+  /** Returns a function that drops the rows of a block that other replicas have stored. */
+  async findStoredRows(chunk: Chunk): Promise<((block: Block) => Block) | undefined> {
+    const records = this.#overlapping.get(chunk) ?? [];
+    this.#overlapping.delete(chunk);
+    if (records.length === 0) return undefined;
+    const stored: HashSet[] = [];
+    for (const record of records) stored.push(await this.#readHashes(chunk, record));
+    let isAdopted = false;
+    return (block) => {
+      const hashes = hashRows(block);
+      const isNew = (row: number) =>
+        !stored.some((set) => set.has(hashes[2 * row]!, hashes[2 * row + 1]!));
+      const kept = identityOrder(block.rows).filter(isNew);
+      if (kept.length === block.rows) return block;
+      if (!isAdopted) this.#adopt(chunk, records, "lines");
+      isAdopted = true;
+      return pickRows(block, kept);
+    };
+  }
+
+  #adopt({ stream }: Chunk, records: readonly UploadRecord[], comparison: string): void {
     const { uploaded, meter } = this.#deps;
-    const { labels, fingerprint } = stream;
-    for (const { ref, indexedMs } of used)
-      uploaded.adopt({ tenant: instance.tenant, labels, fingerprint, ref }, indexedMs);
-    const comparison = chunk.storedAs === undefined ? "lines" : "digest";
+    const { tenant, labels, fingerprint } = stream;
+    for (const { ref, indexedMs } of records)
+      uploaded.adopt({ tenant, labels, fingerprint, ref }, indexedMs);
     meter.count("lokits_ingester_chunks_stored_by_replicas_total", 1, { comparison });
-    chunks.splice(chunks.indexOf(chunk), 1, ...(rest ? [rest] : []));
-    if (rest === undefined) return;
-    chunk.rest = rest;
-    stream.chunks.splice(stream.chunks.indexOf(chunk) + 1, 0, rest);
   }
 
   /** A chunk that is missing or damaged has no lines. */
-  async #readHashes(
-    { instance, stream }: DueStream,
-    { ref, minTime, maxTime }: UploadRecord,
-    pacer: Subtraction["pacer"],
-  ): Promise<HashSet> {
+  async #readHashes({ stream }: Chunk, { ref, minTime, maxTime }: UploadRecord): Promise<HashSet> {
     const range = { from: minTime, through: maxTime + 1n };
-    const select = { tenant: instance.tenant, matchers: [], ...range, stats: newScanStats() };
+    const select = { tenant: stream.tenant, matchers: [], ...range, stats: newScanStats() };
     const [span] = this.#deps.buckets.spans(select, stream, [ref]);
     const handles = (await span?.open()) ?? [];
     const hashes = new HashSet(handles.reduce((sum, { rows }) => sum + rows, 0));
-    for (const handle of handles) {
-      hashes.addAll(hashRows(await handle.read()));
-      await pacer.step();
-    }
+    for (const handle of handles) hashes.addAll(hashRows(await handle.read()));
     return hashes;
-  }
-
-  /** Returns a chunk of the rows that no set has: undefined if none, and the same chunk if all. */
-  async #copyOtherRows(
-    chunk: MemChunk,
-    stored: readonly HashSet[],
-    pacer: Subtraction["pacer"],
-  ): Promise<MemChunk | undefined> {
-    const { builder, lastUpdatedMs, closeReason, dueSinceMs, urgentSinceMs, lateDay } = chunk;
-    const kept: { block: Block; hashes: Int32Array; rows: number[] }[] = [];
-    let hasStoredRows = false;
-    for (const handle of builder.handles()) {
-      const block = await handle.read();
-      const hashes = hashRows(block);
-      const rows: number[] = [];
-      for (let row = 0; row < block.rows; row++)
-        if (!stored.some((set) => set.has(hashes[2 * row]!, hashes[2 * row + 1]!))) rows.push(row);
-      hasStoredRows ||= rows.length < block.rows;
-      if (rows.length > 0) kept.push({ block, hashes, rows });
-      await pacer.step();
-    }
-    if (!hasStoredRows) return chunk;
-    if (kept.length === 0) return undefined;
-    const rest = this.#newChunk(builder.bounds().minTime);
-    const digests = new ChunkDigests();
-    for (const { block, hashes, rows } of kept) {
-      const lanes = toLanes(block.times);
-      for (const row of rows)
-        if (rest.append(block, row) === "appended") digests.add(lanes, hashes, row);
-      await pacer.step();
-    }
-    return {
-      builder: rest,
-      digests,
-      lastUpdatedMs,
-      closeReason,
-      dueSinceMs,
-      urgentSinceMs,
-      ...(lateDay !== undefined && { lateDay }),
-      bufferedSinceMs: undefined,
-      closed: true,
-      flushedMs: undefined,
-      indexed: false,
-      isReplayed: chunk.isReplayed ?? false,
-    };
   }
 }
 
-function isEqual(record: UploadRecord, { builder, digests }: MemChunk): boolean {
-  const { minTime, maxTime } = builder.bounds();
+function isEqual(record: UploadRecord, { minTime, maxTime, digests }: Chunk): boolean {
   const hasSameBounds = record.minTime === minTime && record.maxTime === maxTime;
   return hasSameBounds && record.a === digests?.a && record.b === digests.b;
 }

@@ -2,40 +2,29 @@
  * Lists an ingester's copies of the streams that a querier selects. Each copy has a digest, by which
  * the querier finds the replicas that agree. Only a copy that is going to be read gets a snapshot.
  *
- * The lines of an owned copy are those of the same moment as its digest. If they are few and indexed,
- * the copy is listed by its runs (see run-listing.ts), which costs a fraction of a snapshot.
+ * The lines of an owned copy are those of the same moment as its digest.
  */
 
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import { CopySummaries, type Digest, type Digests, SUMMARY_BYTES } from "../../model/digests.ts";
-import { ReaderLost } from "../../model/errors.ts";
 import { OUTLINE_BYTES, StreamOutlines } from "../../model/stream-outlines.ts";
 import { nsToMsCeil } from "../../model/time.ts";
-import type { MemorySpan, ReadHints, Select, StreamSpans } from "../../ports/log-source.ts";
-import type { UnflushedChunk } from "../../storage/chunk/unflushed-chunk.ts";
-import { ChunkSpan } from "./chunk-span.ts";
+import type { MemorySpan, Select } from "../../ports/log-source.ts";
+import type { SpanLister } from "../recent/listing.ts";
+import type { Chunk, Stream } from "./active-stream.ts";
 import type { Ingester } from "./ingester.ts";
 import { getStreamToken } from "./ownership.ts";
-import { IngesterRunListing } from "./run-listing.ts";
 import { selectStreams } from "./source.ts";
-import type { MemChunk, Stream } from "./stream.ts";
 
 /** The inherited digest changes whenever the chunk gets an entry. */
 export interface ChunkSnapshot extends Digest {
-  readonly span: ChunkSpan;
+  readonly span: MemorySpan;
   readonly digests: Digests | undefined;
-}
-
-/** A copy with one chunk in range, as the spans of its runs and of its tail. */
-export interface IndexedCopy extends StreamSpans {
-  readonly spans: readonly MemorySpan[];
-  readonly chunk: MemChunk;
 }
 
 export interface ListingOptions {
   /** Gets the estimated number of copies before any is listed, and may throw. */
   readonly admit?: (streams: number) => void;
-  readonly directRuns?: ReadHints["directRuns"];
 }
 
 /**
@@ -49,7 +38,7 @@ const SAMPLED_STREAMS = 512;
 const COPY_BYTES = SUMMARY_BYTES + 30;
 const SNAPSHOT_BYTES = 150;
 const SELECTED_BYTES = 8;
-/** The further memory of an owned copy, with its outline and the spans of its runs. */
+/** The further memory of an owned copy, with its outline. */
 const OWNED_COPY_BYTES = 2 * OUTLINE_BYTES + 150;
 
 /** The range must consist of whole milliseconds. */
@@ -57,7 +46,7 @@ export async function listCopies(
   ingester: Ingester,
   select: Select,
   pacer: Pacer,
-  { admit, directRuns }: ListingOptions = {},
+  { admit }: ListingOptions = {},
 ): Promise<StreamCopies> {
   const instance = ingester.find(select.tenant);
   ingester.ownership?.refresh();
@@ -65,18 +54,14 @@ export async function listCopies(
   const expected = estimateCopies(selected, select);
   admit?.(expected);
   select.memory?.reserve(SELECTED_BYTES * selected.length + COPY_BYTES * expected);
-  const runListing =
-    directRuns && expected >= directRuns.minStreams
-      ? new IngesterRunListing(select, directRuns.maxChunkRows, ingester.deps.codecs)
-      : undefined;
-  const copies = new StreamCopies(ingester, select, expected, runListing);
+  const lister = await ingester.prepareQuery(select, selected);
+  const copies = new StreamCopies(ingester, select, expected, lister);
   for (let first = 0; first < selected.length; first += STREAMS_PER_STEP) {
     if (first > 0) await pacer.step();
     copies.add(selected.slice(first, first + STREAMS_PER_STEP), selected.length - first);
   }
   const { length } = copies.streams;
   copies.summaries = copies.summaries.withLength(length);
-  if (length > 0) ingester.liveIndex?.noteRemoteQuery(instance!, length);
   return copies;
 }
 
@@ -89,34 +74,22 @@ export class StreamCopies {
   readonly partlyStored = new Set<number>();
   /** Of the other owned copies. */
   readonly outlines = new StreamOutlines();
-  hasIndexedCopies = false;
   readonly #ingester: Ingester;
   readonly #select: Select;
-  readonly #runListing: IngesterRunListing | undefined;
+  readonly #lister: SpanLister;
   readonly #listedMs: number;
   readonly #firstMs: number;
   readonly #lastMs: number;
-  readonly #contents: (readonly ChunkSnapshot[] | IndexedCopy | undefined)[] = [];
+  readonly #contents: (readonly ChunkSnapshot[] | undefined)[] = [];
 
-  constructor(
-    ingester: Ingester,
-    select: Select,
-    expected: number,
-    runListing: IngesterRunListing | undefined,
-  ) {
+  constructor(ingester: Ingester, select: Select, expected: number, lister: SpanLister) {
     this.summaries = new CopySummaries(new ArrayBuffer(SUMMARY_BYTES * expected));
     this.#ingester = ingester;
     this.#select = select;
-    this.#runListing = runListing;
+    this.#lister = lister;
     this.#listedMs = ingester.deps.clock.ticksMs();
     this.#firstMs = nsToMsCeil(select.from);
     this.#lastMs = nsToMsCeil(select.through - 1n);
-  }
-
-  /** Returns a copy that is listed by its runs, unless it has got a snapshot since. */
-  getIndexed(position: number): IndexedCopy | undefined {
-    const content = this.#contents[position];
-    return content !== undefined && "chunk" in content ? content : undefined;
   }
 
   /**
@@ -124,16 +97,9 @@ export class StreamCopies {
    * copy is owned, it lacks those that have left memory because all queriers find them in the store.
    */
   getChunks(position: number): readonly ChunkSnapshot[] {
-    const content = this.#contents[position];
-    if (content !== undefined && !("chunk" in content)) return content;
-    if (content?.chunk.builder.isReadable === false)
-      throw new ReaderLost("an in-memory chunk has been released during the query");
-    const snapshot =
-      content === undefined
-        ? this.#takeSnapshot(this.streams[position]!.chunks, this.#ingester.deps.clock.ticksMs())
-        : this.#takeSnapshot([content.chunk], Number.NEGATIVE_INFINITY);
-    this.#contents[position] = snapshot;
-    return snapshot;
+    const nowMs = this.#ingester.deps.clock.ticksMs();
+    this.#contents[position] ??= this.#takeSnapshot(this.streams[position]!.chunks, nowMs);
+    return this.#contents[position];
   }
 
   /** Lists the streams that have lines in range. At most `remaining` are yet to come, with these. */
@@ -153,7 +119,7 @@ export class StreamCopies {
       for (let index = 0; index < chunks.length; index++) {
         const chunk = chunks[index]!;
         if (!isListed(chunk, this.#listedMs)) continue;
-        if (this.#overlaps(chunk.builder)) rows += chunk.builder.rows;
+        if (overlaps(chunk, this.#firstMs, this.#lastMs)) rows += chunk.rows;
         const digest = chunk.digests?.sumOverlapping(fromMs, endMs);
         hasDigests &&= digest !== undefined;
         a = (a + (digest?.a ?? 0)) | 0;
@@ -177,25 +143,8 @@ export class StreamCopies {
   }
 
   #addOwned(positions: readonly number[]): void {
-    const streams = positions.map((position) => this.streams[position]!);
-    const indexedChunks = this.#runListing?.chooseChunks(streams);
     this.#select.memory?.reserve(OWNED_COPY_BYTES * positions.length);
-    for (let index = 0; index < positions.length; index++) {
-      const position = positions[index]!;
-      const stream = streams[index]!;
-      const chunk = indexedChunks?.[index];
-      if (chunk === undefined || !this.#isOnlyChunk(stream, chunk)) {
-        this.#addSnapshot(position, stream);
-        continue;
-      }
-      const spans = this.#runListing!.listSpans(chunk) ?? [];
-      this.#contents[position] = { stream, spans, chunk };
-      this.hasIndexedCopies = true;
-      const { firstMs: minMs, lastMs: maxMs } = chunk.builder;
-      let lineBytes = 0;
-      for (const span of spans) lineBytes += span.lineBytes!;
-      this.outlines.add({ position, hash32: stream.hash32, minMs, maxMs, lineBytes });
-    }
+    for (const position of positions) this.#addSnapshot(position, this.streams[position]!);
   }
 
   #addSnapshot(position: number, { chunks, hash32 }: Stream): void {
@@ -206,33 +155,19 @@ export class StreamCopies {
       if (span.storedAs !== undefined) return void this.partlyStored.add(position);
       outline.minMs = Math.min(outline.minMs, nsToMsCeil(span.minTime));
       outline.maxMs = Math.max(outline.maxMs, nsToMsCeil(span.maxTime));
-      outline.lineBytes += span.lineBytes;
+      outline.lineBytes += span.lineBytes!;
     }
     if (snapshot.length > 0) this.outlines.add(outline);
   }
 
-  #isOnlyChunk({ chunks }: Stream, only: MemChunk): boolean {
-    for (let index = 0; index < chunks.length; index++) {
-      const chunk = chunks[index]!;
-      if ((isListed(chunk, this.#listedMs) && this.#overlaps(chunk.builder)) !== (chunk === only))
-        return false;
-    }
-    return true;
-  }
-
-  #overlaps(chunk: UnflushedChunk): boolean {
-    return overlaps(chunk, this.#firstMs, this.#lastMs);
-  }
-
-  #takeSnapshot(chunks: readonly MemChunk[], nowMs: number): readonly ChunkSnapshot[] {
+  #takeSnapshot(chunks: readonly Chunk[], nowMs: number): readonly ChunkSnapshot[] {
     const snapshot: ChunkSnapshot[] = [];
     for (const chunk of chunks) {
       if (!isListed(chunk, nowMs)) continue;
-      const span = ChunkSpan.create(chunk, this.#select, this.#ingester.deps.codecs);
+      const span = this.#lister.createSpan(chunk);
       if (span === undefined) continue;
-      const { digests, builder } = chunk;
-      const a = digests?.a ?? builder.rows;
-      const b = digests?.b ?? builder.uncompressedSize;
+      const { digests, rows, bytes } = chunk;
+      const { a = rows, b = bytes } = digests ?? {};
       snapshot.push({ span, digests: digests?.snapshot(), a, b });
     }
     this.#select.memory?.reserve(SNAPSHOT_BYTES * snapshot.length);
@@ -241,8 +176,8 @@ export class StreamCopies {
 }
 
 /** Sweeps release a chunk at different times on each replica, but all leave it out once it expires. */
-function isListed({ builder, expiresMs }: MemChunk, nowMs: number): boolean {
-  return builder.rows > 0 && !(expiresMs! < nowMs);
+function isListed({ expiresMs }: Chunk, nowMs: number): boolean {
+  return !(expiresMs! < nowMs);
 }
 
 /** A query of an earlier day selects as many streams as a recent one, but gets none of them. */
@@ -253,12 +188,11 @@ function estimateCopies(streams: readonly Stream[], { from, through }: Select): 
   let found = 0;
   for (let sample = 0; sample < samples; sample++) {
     const { chunks } = streams[Math.floor((sample * streams.length) / samples)]!;
-    if (chunks.some(({ builder }) => builder.rows > 0 && overlaps(builder, firstMs, lastMs)))
-      found++;
+    if (chunks.some((chunk) => overlaps(chunk, firstMs, lastMs))) found++;
   }
   return found && Math.ceil((found * streams.length) / samples);
 }
 
-function overlaps(chunk: UnflushedChunk, firstMs: number, lastMs: number): boolean {
+function overlaps(chunk: Chunk, firstMs: number, lastMs: number): boolean {
   return chunk.lastMs >= firstMs && chunk.firstMs <= lastMs;
 }

@@ -6,7 +6,7 @@ import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { STREAM_SHARD, type StreamRate, type StreamRateSource } from "../../ports/stream-rates.ts";
-import type { Stream } from "./stream.ts";
+import type { Stream } from "./active-stream.ts";
 
 interface RateCounter {
   readonly tenant: Tenant;

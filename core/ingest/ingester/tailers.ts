@@ -10,11 +10,11 @@ import type { MemoryHolder, MemoryReservation } from "../../lib/concurrency/memo
 import type { CompiledMatcher } from "../../lib/labels/matcher.ts";
 import { compileMatcher, matchesAll } from "../../lib/labels/matcher.ts";
 import type { Block, StreamBlock, StreamId } from "../../model/block.ts";
+import type { StreamRows } from "../../model/row-range.ts";
 import { MAX_QUEUED_BYTES, SubscriberQueue } from "../../model/subscriber-queue.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { TailFilter, TailSelect } from "../../ports/tail.ts";
 import { copyRows } from "../../storage/chunk/sort.ts";
-import type { EntriesToLog } from "../../storage/wal/record.ts";
 
 /** While memory is plentiful, this much may wait for a filter, which covers a few of the largest pushes. */
 const MAX_UNFILTERED_BYTES = 64 << 20;
@@ -47,14 +47,14 @@ export class Tailers {
   }
 
   /** Delivers rows to the matching subscribers, reading and copying them only if there is one. */
-  offer(tenant: Tenant, stream: StreamId, pushed: Pick<EntriesToLog, "rows" | "selection">): void {
+  offer(tenant: Tenant, stream: StreamId, pushed: StreamRows): void {
     const tailers = this.#byTenant.get(tenant);
     if (tailers === undefined) return;
     let copy: Block | undefined;
     for (const tailer of tailers) {
       if (!tailer.wants(stream)) continue;
       // The copy keeps the arrival order, which is the order that a tail shows.
-      copy ??= copyRows(pushed.rows, pushed.selection);
+      copy ??= copyRows(pushed.rows);
       tailer.offer({ stream, block: copy });
     }
   }

@@ -8,15 +8,18 @@ import type { ChunkRef } from "../../model/chunk-ref.ts";
 import type { Digest } from "../../model/digests.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
+import type { Stream } from "./active-stream.ts";
 import type { IngesterSettings } from "./settings.ts";
-import type { MemChunk, Stream } from "./stream.ts";
 
 /** A stored chunk, with its exact bounds and the digest of all its entries. */
-export interface UploadRecord extends Digest {
-  readonly fingerprint: bigint;
+export interface StoredRows extends Digest {
   readonly ref: ChunkRef;
   readonly minTime: bigint;
   readonly maxTime: bigint;
+}
+
+export interface UploadRecord extends StoredRows {
+  readonly fingerprint: bigint;
   /** When its index file was uploaded, by the monotonic clock. */
   readonly indexedMs: number;
 }
@@ -52,12 +55,10 @@ export class UploadLog {
     this.#memory = deps.holder.createReservation();
   }
 
-  add(tenant: Tenant, { labelText, fingerprint }: Stream, chunk: MemChunk, indexedMs: number) {
-    const { digests, storedAs: ref, builder } = chunk;
-    if (digests === undefined || ref === undefined) return;
+  add({ tenant, labelText, fingerprint }: Stream, stored: StoredRows, indexedMs: number): void {
     const key = `${tenant} ${labelText}`;
     const records = this.#remove(key).filter((record) => !this.#isExpired(record));
-    records.push({ fingerprint, ref, ...builder.bounds(), a: digests.a, b: digests.b, indexedMs });
+    records.push({ ...stored, fingerprint, indexedMs });
     this.#insert(key, records);
   }
 

@@ -3,7 +3,7 @@
  * is flushed so that the WAL can be emptied.
  *
  * A full disk may have no space for a checkpoint. Segments are then removed without one, but only
- * while every line in memory is indexed. A crash midway replays some stored lines, which queries
+ * while every line is indexed. A crash midway replays some stored lines, which queries
  * deduplicate.
  */
 import type { Clock } from "../../ports/clock.ts";
@@ -11,7 +11,8 @@ import type { Logger } from "../../ports/logger.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
 import { measureWalSize } from "../../storage/wal/disk-usage.ts";
 import type { WalWriter } from "../../storage/wal/writer.ts";
-import type { Flusher } from "./flush.ts";
+import type { PartKeeper } from "../recent/part-keeper.ts";
+import type { Flusher } from "./sweep.ts";
 
 export const DISK_CHECK_MS = 5000;
 /** The delay after a failed attempt, for example when the store shares the disk. */
@@ -29,10 +30,9 @@ export interface WalDiskMonitorDeps {
   readonly disk: WalDisk;
   readonly wal: WalWriter;
   readonly checkpoint: () => Promise<void>;
-  /** Returns the size of the spill files, and of what the next checkpoint will copy from them. */
-  readonly measureSpill: () => { fileBytes: number; checkpointBytes: number };
-  /** Returns whether the WAL can be discarded because every line in memory is indexed. */
-  readonly prepareWalReset: () => boolean;
+  readonly parts: PartKeeper;
+  /** Returns whether the WAL can be discarded because every line is indexed. */
+  readonly isAllStored: () => boolean;
 }
 
 export class WalDiskMonitor {
@@ -53,11 +53,9 @@ export class WalDiskMonitor {
     const { threshold, disk } = this.#deps;
     const space = threshold > 0 ? await disk.space() : undefined;
     if (space === undefined) return false;
-    const { fileBytes, checkpointBytes } = this.#deps.measureSpill();
-    const freeBytes = space.free - checkpointBytes;
-    if (freeBytes > (1 - threshold) * space.total) return false;
+    if (space.free > (1 - threshold) * space.total) return false;
     // Emptying a small WAL does not help when other files fill the disk.
-    return (await measureWalSize(disk)) + fileBytes > freeBytes;
+    return (await measureWalSize(disk)) > space.free;
   }
 
   /** Resolves when the running attempt, if any, has stopped writing to the disk. */
@@ -86,13 +84,16 @@ export class WalDiskMonitor {
   }
 
   async #flushAndTruncate(): Promise<void> {
-    const { flusher, wal, checkpoint, prepareWalReset, logger } = this.#deps;
+    const { flusher, wal, checkpoint, isAllStored, parts, logger } = this.#deps;
     await flusher.sweep({ force: true });
-    const isCleared = wal.failing && (await wal.clear(prepareWalReset));
-    // Without a checkpoint, the next replay would report the removed segments as lost.
-    await checkpoint().catch((error) => {
-      if (!isCleared) throw error;
+    await checkpoint().catch(async (error) => {
+      if (!(await wal.clear(isAllStored))) throw error;
+      parts.noteCheckpoint([]);
+      await parts.removeRetired(true);
+      // Without a checkpoint, the next replay would report the removed segments as lost.
+      await checkpoint().catch(() => {});
     });
+    await parts.removeRetired(true);
     logger.log("info", "freed disk space for the WAL");
   }
 }

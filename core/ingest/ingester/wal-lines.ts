@@ -1,16 +1,19 @@
-/**
- * Extracts the log lines from WAL records without building an ingester. It keeps only each stream's
- * labels and entry counter, which it uses to skip lines that a checkpoint already contained.
- */
+/** Reads the lines of a WAL directory one by one, without building an ingester. */
 
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import type { Block } from "../../model/block.ts";
+import { Corrupt } from "../../model/errors.ts";
 import type { Label, Labels } from "../../model/labels.ts";
-import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
-import { ChunkBuilder } from "../../storage/chunk/builder.ts";
-import type { CheckpointChunk } from "../../storage/wal/checkpoint-record.ts";
+import type { Codecs } from "../../ports/codecs.ts";
+import type { WalDisk } from "../../ports/wal-disk.ts";
+import { decodeSection } from "../../storage/part/section.ts";
+import type { Manifest } from "../../storage/wal/manifest.ts";
 import type { WalRecord } from "../../storage/wal/record.ts";
+import { type ReplayOptions, type ReplayReport, replay } from "../../storage/wal/replay.ts";
+import type { Damage } from "../../storage/wal/segment-reader.ts";
+import { openParts } from "../recent/open-parts.ts";
+import { type LoggedRows, WalRows } from "./wal-rows.ts";
 
 export interface WalLine {
   readonly tenant: string;
@@ -22,78 +25,63 @@ export interface WalLine {
   readonly line: string;
 }
 
-interface StreamState {
-  readonly labels: Labels;
-  counter: number;
-  /** False if only a checkpoint has named the stream. */
-  readonly hasSeriesRecord: boolean;
-}
-
-export class WalLines {
-  readonly #codecs: Codecs;
-  readonly #streams = new Map<string, StreamState>();
-
-  constructor(codecs: Codecs) {
-    this.#codecs = codecs;
-  }
-
-  async *read(record: WalRecord): AsyncGenerator<WalLine> {
-    const { tenant } = record;
-    if (record.kind === "series") {
-      for (const { ref, labels } of record.series) this.#addSeries(`${tenant} ${ref}`, labels);
-    } else if (record.kind === "checkpoint") {
-      const counter = Number(record.entryCount);
-      this.#streams.set(`${tenant} ${record.fingerprint}`, {
-        labels: record.labels,
-        counter,
-        hasSeriesRecord: false,
-      });
-      for (const chunk of record.chunks) yield* this.#chunkLines(tenant, record.labels, chunk);
-    } else {
-      for (const { ref, counter, rows } of record.groups) {
-        const stream = this.#streams.get(`${tenant} ${ref}`);
-        // Skip a group that the checkpoint contained. A counter of 0 means that the record has
-        // none.
-        if (stream !== undefined && counter > 0 && counter <= stream.counter) continue;
-        if (stream !== undefined) stream.counter = counter;
-        yield* blockLines(tenant, stream?.labels ?? [], rows);
+/** Calls `visit` with the lines of each record and of each frame of a part. */
+export async function readWalLines(
+  disk: WalDisk,
+  visit: (lines: Iterable<WalLine>) => void | Promise<void>,
+  options: ReplayOptions & { readonly codecs: Codecs },
+): Promise<ReplayReport> {
+  const rows = new WalRows(options.codecs);
+  const partDamage: Damage[] = [];
+  const onDamage = (damage: Damage) => {
+    partDamage.push(damage);
+    options.onDamage?.(damage);
+  };
+  const readParts = async (manifest: Manifest) => {
+    for await (const { part, tenant, declarations } of openParts(disk, manifest, onDamage)) {
+      rows.declare(declarations);
+      const { frames, tenants } = part.directory;
+      const { firstFrame, endFrame } = tenants.get(tenant)!;
+      for (let frame = firstFrame; frame < endFrame; frame++) {
+        const start = frames.offsets[frame]!;
+        try {
+          const plain = decodeSection(await part.read({ start, end: frames.offsets[frame + 1]! }));
+          // The runs of stored chunks have no stream.
+          await visit(
+            listLines(
+              tenant,
+              rows.readRuns(plain).filter(({ stream }) => stream),
+            ),
+          );
+        } catch (error) {
+          if (!(error instanceof Corrupt)) throw error;
+          onDamage({ kind: "corrupt", segment: part.path, offset: start, what: error.message });
+        }
       }
     }
-  }
-
-  /** A second series record means that the stream was recreated, so its counter starts again. */
-  #addSeries(key: string, labels: Labels): void {
-    const previous = this.#streams.get(key);
-    const counter = previous === undefined || previous.hasSeriesRecord ? 0 : previous.counter;
-    this.#streams.set(key, { labels, counter, hasSeriesRecord: true });
-  }
-
-  async *#chunkLines(
-    tenant: string,
-    labels: Labels,
-    { data, head }: CheckpointChunk,
-  ): AsyncGenerator<WalLine> {
-    // Nothing is written, so encoding and sizes do not matter.
-    const options = {
-      encoding: ENCODINGS.none,
-      blockSize: 1 << 18,
-      targetSize: 0,
-      codecs: this.#codecs,
-    };
-    const builder = ChunkBuilder.fromCheckpoint({ data, head }, options);
-    for (const handle of builder.handles()) yield* blockLines(tenant, labels, await handle.read());
-  }
+  };
+  const visitRecord = async (record: WalRecord) => {
+    if (record.kind === "manifest") await readParts(record);
+    else await visit(listLines(record.tenant, await rows.read(record)));
+  };
+  const report = await replay(disk, visitRecord, options);
+  const damage = [...report.damage, ...partDamage];
+  return { ...report, damage, corrupt: report.corrupt + partDamage.length };
 }
 
-function* blockLines(tenant: string, labels: Labels, rows: Block): Generator<WalLine> {
-  for (let row = 0; row < rows.rows; row++) {
-    yield {
-      tenant,
-      labels: withMetadata(labels, rows, row),
-      stream: labels,
-      time: rows.times[row]!,
-      line: fromUtf8(rows.text, rows.starts[row]!, rows.ends[row]!),
-    };
+function* listLines(tenant: string, found: readonly LoggedRows[]): Generator<WalLine> {
+  for (const { stream, rows } of found) {
+    const { batch, first, end } = rows;
+    const labels = stream?.labels ?? [];
+    for (let row = first; row < end; row++) {
+      yield {
+        tenant,
+        labels: withMetadata(labels, batch, row),
+        stream: labels,
+        time: batch.times[row]!,
+        line: fromUtf8(batch.text, batch.starts[row]!, batch.ends[row]!),
+      };
+    }
   }
 }
 

@@ -9,13 +9,13 @@
 
 import { getViews } from "../../lib/bytes/block-views.ts";
 import { toMsCeil } from "../../lib/bytes/timestamp-lanes.ts";
+import { getOrInsert } from "../../model/maps.ts";
 import { rangeOf, type StreamRows } from "../../model/row-range.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import { ACCEPT_LOSS_COMMAND, type WalLoss } from "../../model/wal-loss.ts";
 import type { IdentityFile, WalContents } from "../../storage/wal/identity-file.ts";
+import type { LostRows } from "../recent/recent-lines.ts";
 import type { Ingester } from "./ingester.ts";
-import { unindexedChunks } from "./unindexed-chunks.ts";
 
 const LOSS_METRIC = "lokits_ingester_wal_loss";
 /** More tenants are not listed, because each new one would rewrite a growing file. */
@@ -73,6 +73,15 @@ export class WalLosses {
     return this.#saving;
   }
 
+  /** Records damage that was found while the ingester ran. */
+  async add({ tenant, firstMs, lastMs }: LostRows): Promise<void> {
+    const { current, hasCopies } = this;
+    const found = { fromMs: firstMs - 1, throughMs: lastMs, tenants: [tenant], hasCopies };
+    const loss = current === undefined ? found : joinLosses(found, current);
+    if (current === undefined && !loss.hasCopies) this.#logLoss(loss);
+    await this.#setLoss(loss);
+  }
+
   /** Call it after a checkpoint, to forget the lines that are stored. */
   narrow(): Promise<void> {
     this.#contents = undefined;
@@ -114,14 +123,19 @@ export class WalLosses {
     if (unflushed.contents === undefined) return undefined;
     const { tenants, fromMs, leadMs } = unflushed.contents;
     // The clock may have been set back since the lines arrived.
-    for (const { maxTime } of unindexedChunks(this.#ingester))
-      nowMs = Math.max(nowMs, nsToMsCeil(maxTime) - leadMs);
+    for (const { lastMs } of this.#ingester.listUnindexedChunks())
+      nowMs = Math.max(nowMs, lastMs - leadMs);
     return { fromMs, throughMs: Math.max(fromMs, nowMs + leadMs), tenants, hasCopies };
   }
 
   #addLinesInMemory(): Promise<void> {
-    for (const { tenant, minTime, maxTime } of unindexedChunks(this.#ingester))
-      this.#widen(tenant, nsToMs(minTime), nsToMsCeil(maxTime));
+    const bounds = new Map<string, [firstMs: number, lastMs: number]>();
+    for (const { stream, firstMs, lastMs } of this.#ingester.listUnindexedChunks()) {
+      const range = getOrInsert(bounds, stream.tenant, (): [number, number] => [firstMs, lastMs]);
+      range[0] = Math.min(range[0], firstMs);
+      range[1] = Math.max(range[1], lastMs);
+    }
+    for (const [tenant, [firstMs, lastMs]] of bounds) this.#widen(tenant, firstMs - 1, lastMs);
     return this.#save();
   }
 

@@ -213,6 +213,11 @@ export class ByteWriter {
     target.set(size < prefixes.length ? (prefixes[size] ??= this.view()) : this.view(), position);
   }
 
+  /** Discards the output from an offset on. */
+  truncate(size: number): void {
+    this.#offset = size;
+  }
+
   reset(): void {
     this.#offset = 0;
   }

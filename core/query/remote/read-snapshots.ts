@@ -132,7 +132,7 @@ export class SnapshotReader {
     const { ring } = this.#deps;
     const copySets = countCopySets(this.#deps);
     const minUnlisted = Math.max(1, FAST_PATHS.unlistedStreams.thresholds.minStreams);
-    const { onUnlisted, directRuns } = hints;
+    const { onUnlisted } = hints;
     const opening = {
       release: release!,
       selector: buildLogQuery(select, hints),
@@ -143,8 +143,6 @@ export class SnapshotReader {
       shards,
       pass: pass && { ...pass, maxStreams: Math.ceil(pass.maxStreams / copySets) },
       minUnlisted: onUnlisted ? minUnlisted : 0,
-      directRuns: onUnlisted &&
-        directRuns && { ...directRuns, minStreams: Math.max(minUnlisted, directRuns.minStreams) },
     };
     const request = hints.page && {
       limit: Number.isFinite(hints.page.limit) ? hints.page.limit : 0,

@@ -18,7 +18,6 @@ import { SharedFlush, serveSharedFlush } from "../../ingest/ingester/shared-flus
 import { IngesterSource } from "../../ingest/ingester/source.ts";
 import { StoreBinding } from "../../ingest/ingester/store-binding.ts";
 import { createStoreProbe } from "../../ingest/ingester/store-probe.ts";
-import { unindexedChunks } from "../../ingest/ingester/unindexed-chunks.ts";
 import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -30,7 +29,7 @@ import type { RpcHandlers } from "../../ports/rpc.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
 import { PLAN_VERSION } from "../../query/engine/plan/message.ts";
 import { filtersByTenant } from "../../storage/deletes/filter.ts";
-import type { OffloadGroupTask } from "../../storage/segment/memory-group-task.ts";
+import type { OffloadIndexing } from "../../storage/part/part-index.ts";
 import { listIndexPeriods } from "../../storage/store/index/index-periods.ts";
 import type { LocalIndexFiles } from "../../storage/store/index/local-index-files.ts";
 import { UploadedChunks } from "../../storage/store/index/uploaded-chunks.ts";
@@ -89,7 +88,7 @@ export interface IngesterPorts {
   readonly marker: ShutdownMarker | undefined;
   /** The codecs that compress the blocks of chunks. */
   readonly blockCodecs: Codecs;
-  readonly offloadIndexing?: OffloadGroupTask | undefined;
+  readonly offloadIndexing?: OffloadIndexing | undefined;
   readonly openDeleteRequests: () => Promise<DeleteRequests>;
   /** Undefined unless `pattern_ingester.enabled` is set. */
   readonly patterns: PatternStore | undefined;
@@ -215,10 +214,10 @@ export class IngesterRole {
       if (mismatch !== undefined) throw new Unavailable(mismatch);
       // `forStream` returns undefined unless a request covers the chunk's stream and time range.
       await this.lifecycle.flushSelected(
-        ({ tenant, stream, minTime, maxTime }) =>
-          filters.get(tenant)?.forStream(stream.labels, minTime, maxTime) !== undefined,
+        ({ stream, minTime, maxTime }) =>
+          filters.get(stream.tenant)?.forStream(stream.labels, minTime, maxTime) !== undefined,
       );
-      for (const tenant of filters.keys()) this.ingester.purgeStoredLines(tenant);
+      await this.lifecycle.purgeStoredLines(filters.keys());
       await this.#missedDeletes?.noteFlushed(requests);
       return true;
     } catch (err) {
@@ -289,6 +288,7 @@ export class IngesterRole {
       holder: ingester.memory.holder,
       findInstance: (tenant) => ingester.find(tenant),
       ownership,
+      settle: () => ingester.lines.settle(),
       peers,
       clock,
       buckets: this.#ports.buckets,
@@ -369,7 +369,7 @@ export class IngesterRole {
         ?.clear()
         .catch((err) => logger.log("error", "failed to remove the shutdown marker", { err }));
     }
-    const hasStoredAll = unindexedChunks(this.ingester).next().done;
+    const hasStoredAll = this.ingester.listUnindexedChunks().length === 0;
     if (hasStoredAll) await this.#replica?.retireSelf();
     const ringSize = rings.ring("ingester").instances().length;
     await membership.leave({ keepsTokens }).catch(logRingError);

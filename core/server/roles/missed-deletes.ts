@@ -4,8 +4,8 @@
  * submitted again.
  */
 import { DEFAULT_RING } from "../../cluster/ring/ring.ts";
+import type { Stream } from "../../ingest/ingester/active-stream.ts";
 import type { Ingester } from "../../ingest/ingester/ingester.ts";
-import type { Stream } from "../../ingest/ingester/stream.ts";
 import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";
@@ -199,9 +199,8 @@ export class MissedDeletes {
     const { ranges, ticksMs } = absence;
     for (const instance of absence.hasNewLines ? this.#ports.ingester.instances() : []) {
       for (const stream of instance.streams()) {
-        for (const { builder, expiresMs = Infinity } of stream.chunks) {
-          if (builder.rows === 0 || expiresMs < ticksMs) continue;
-          const bounds = builder.bounds();
+        for (const bounds of stream.chunks) {
+          if ((bounds.expiresMs ?? Infinity) < ticksMs) continue;
           const { minTime, maxTime } = ranges.get(stream) ?? bounds;
           ranges.set(stream, {
             tenant: instance.tenant,

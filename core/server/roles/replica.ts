@@ -122,6 +122,7 @@ export class Replica {
       await this.#becomeIncomplete();
     this.#inspected.resolve();
     const { losses } = this.#ports.lifecycle;
+    this.#ports.lifecycle.onLoss = () => this.#becomeIncomplete();
     if (losses) losses.hasCopies = this.#settings.replicationFactor > 1 && !this.#hasSingleCopies;
     await this.#noteFactor(recorded.replicationFactor ?? 0);
     this.#startCount = (recorded.startCount ?? 0) + 1;

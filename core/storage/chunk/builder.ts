@@ -19,7 +19,6 @@ import { MAX_BLOCK_ROWS, MAX_BLOCKS_WITHOUT_TARGET_SIZE } from "./layout.ts";
 import { computeTimeBounds, groupOverlappingBlocks, mergeBlocks } from "./merge.ts";
 import { metadataBytes } from "./metadata-bytes.ts";
 import { SmallHead } from "./small-head.ts";
-import { encodeSmallPart } from "./small-part.ts";
 import { SymbolTable } from "./symbol-table.ts";
 
 export interface ChunkOptions extends BlockFormat {
@@ -263,14 +262,6 @@ export class ChunkBuilder {
   toCheckpoint(): ChunkCheckpoint {
     const head = encodeHead(this.#head, this.#options.format);
     return { data: this.#blocks.writeForCheckpoint(this.#symbols, this.#options), head };
-  }
-
-  /** Encodes `smallContent` for a checkpoint, as a chunk of one block. */
-  encodeSmallContent(): Uint8Array {
-    const head = this.smallContent!;
-    const { rows, minTime, maxTime, size: uncompressedSize } = head;
-    const block = { rows, minTime, maxTime, uncompressedSize };
-    return encodeSmallPart(head.payload(), block, this.#symbols, this.#options.format);
   }
 
   async #closeAsync(maybeYield?: MaybeYield): Promise<Uint8Array> {

@@ -9,7 +9,7 @@ import type { Block } from "../../model/block.ts";
 import { assert } from "../../model/errors.ts";
 import type { ReadLease } from "../../model/read-lease.ts";
 import { type Codecs, ENCODINGS, type Encoding } from "../../ports/codecs.ts";
-import type { BlockHandle, CompressedRows } from "../../ports/log-source.ts";
+import type { BlockHandle } from "../../ports/log-source.ts";
 import { decodeBlock } from "./decode.ts";
 import { type CompressedBlock, writeChunk } from "./encode.ts";
 import { HeadBlock } from "./head.ts";
@@ -120,7 +120,6 @@ export class CutBlock {
       bytes,
       allocatesText: this.isCompressed && this.#blockFormat.encoding !== ENCODINGS.none,
       read: () => this.read(symbols.list),
-      content: () => this.#content(symbols.list),
     };
   }
 
@@ -139,7 +138,7 @@ export class CutBlock {
     this.#ownership = "released";
   }
 
-  #content(symbols: readonly string[]): CompressedRows {
+  #content(symbols: readonly string[]) {
     const { format, encoding } = this.#blockFormat;
     // The reader now has the head's buffer, so it must not be released when compression ends.
     if (this.#pending !== undefined) this.#pending.head = undefined;

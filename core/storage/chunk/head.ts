@@ -211,7 +211,7 @@ export class HeadBlock {
       this.#snapshot ??= sortedByTime(this.#inArrivalOrder());
       return this.#snapshot;
     };
-    return { minTime, maxTime, rows, bytes, read, content: read };
+    return { minTime, maxTime, rows, bytes, read };
   }
 
   /**

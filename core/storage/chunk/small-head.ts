@@ -162,7 +162,7 @@ export class SmallHead {
     const snapshot = this.snapshot();
     const { minTime, maxTime, rows, size: bytes } = snapshot;
     const read = () => snapshot.block();
-    return { minTime, maxTime, rows, bytes, read, content: read };
+    return { minTime, maxTime, rows, bytes, read };
   }
 
   toHeadBlock(symbols: SymbolTable): HeadBlock {

@@ -19,7 +19,7 @@ import {
 import { encodeFooter, type GroupEntry, MAX_GROUP_ROWS } from "./footer.ts";
 import { type ChunkExtent, type DecodedChunk, GroupBuilder } from "./group-builder.ts";
 import { IdIndexBuilder } from "./id-index-builder.ts";
-import type { ParsedLines, Pause } from "./line-parser.ts";
+import type { Pause } from "./line-parser.ts";
 import { type Section, SectionWriter } from "./section-writer.ts";
 import { type CopiedChunk, SegmentCopier } from "./segment-copier.ts";
 import { blockTimestamps } from "./timestamps.ts";
@@ -46,8 +46,6 @@ export interface SegmentInput {
   readonly chunk: Uint8Array;
   /** The size of that header. Without it, queries always fetch the whole chunk. */
   readonly chunkOffset?: number | undefined;
-  /** The leading lines of the chunk, if an ingester has already parsed them. */
-  readonly parsed?: readonly ParsedLines[] | undefined;
 }
 
 /** A chunk that is taken from another segment, in whose directory its group is `isCopyable`. */
@@ -109,7 +107,7 @@ export class SegmentBuilder {
   }
 
   async add(input: SegmentInput): Promise<void> {
-    const { fingerprint, ref, chunk, parsed = [] } = input;
+    const { fingerprint, ref, chunk } = input;
     const position = this.#inputCount++;
     let decoded: DecodedChunk | undefined;
     try {
@@ -132,9 +130,21 @@ export class SegmentBuilder {
       minTime: nonEmpty[0]!.times[0]!,
       maxTime: last.times[last.rows - 1]!,
     });
-    await group.add(decoded, parsed);
+    await group.add(decoded);
     // Free the decompressed text, unless it is a view of the caller's chunk.
     for (const { text } of decoded.blocks) if (text.buffer !== chunk.buffer) release(text);
+  }
+
+  /**
+   * Adds rows that are no chunk, and that the segment does not list. Returns the number of the row
+   * group that they are appended to.
+   */
+  async addRows(rows: DecodedChunk, { startsGroup }: { startsGroup: boolean }): Promise<number> {
+    if (startsGroup || !this.#group?.hasRoomFor(rows)) await this.#finishGroup();
+    this.#group ??= new GroupBuilder(this.#idIndex, this.#pause);
+    this.#rows += rows.timestamps.offsets.length;
+    await this.#group.add(rows);
+    return this.#groups.length;
   }
 
   /** Throws Corrupt if the source is damaged, after which the builder must not be used. */

@@ -8,13 +8,14 @@ import { IntList } from "../../lib/bytes/int-list.ts";
 import { type Block, lineBytes } from "../../model/block.ts";
 import type { Timestamps } from "../../ports/chunk-index.ts";
 import type { Codecs } from "../../ports/codecs.ts";
+import type { MsBounds } from "../../ports/log-source.ts";
 import { splitPlanes } from "./byte-planes.ts";
 import { ChunkRecordsWriter } from "./chunk-records.ts";
 import { NO_VALUE } from "./column-builder.ts";
 import { computeDigests, encodeDigests } from "./digests.ts";
 import type { GroupEntry, MetadataEntry } from "./footer.ts";
 import type { IdIndexBuilder } from "./id-index-builder.ts";
-import { LineParser, type ParsedLines, type Pause } from "./line-parser.ts";
+import { LineParser, type Pause } from "./line-parser.ts";
 import { MetadataBuilder } from "./metadata-builder.ts";
 import { encodeParts } from "./section-codec.ts";
 import type { Section, SectionKind, SectionWriter } from "./section-writer.ts";
@@ -35,11 +36,14 @@ export interface ChunkExtent {
   readonly timestamps: Timestamps;
   /** Uncompressed size of blocks and symbols. */
   readonly bytes: number;
+  /** The earliest and the latest of the timestamps. Only rows that are not in time order need it. */
+  readonly bounds?: MsBounds;
 }
 
 export interface DecodedChunk extends ChunkExtent {
   readonly blocks: readonly Block[];
-  readonly blockRanges: Uint8Array;
+  /** Undefined for rows that are no chunk, which get no digests either. */
+  readonly blockRanges: Uint8Array | undefined;
 }
 
 /** Collects chunks. Call `add` or `copy` while `hasRoomFor` allows, then `finish`. */
@@ -74,13 +78,15 @@ export class GroupBuilder {
     return this.#chunkEndRows.length;
   }
 
-  hasRoomFor({ timestamps: { baseMs, offsets }, bytes }: ChunkExtent): boolean {
-    const spanMs = Math.max(this.#maxMs, baseMs + offsets.at(-1)!) - Math.min(this.#minMs, baseMs);
+  hasRoomFor(extent: ChunkExtent): boolean {
+    const { timestamps, bytes } = extent;
+    const { firstMs, lastMs } = findBounds(extent);
+    const spanMs = Math.max(this.#maxMs, lastMs) - Math.min(this.#minMs, firstMs);
     // End the group early if a parser has reached its key limit, so that one stream with unbounded
     // keys does not keep later streams' fields from being indexed.
     const isSaturated = this.#lines.isSaturated && this.rows >= TARGET_ROWS / 4;
     return (
-      this.rows + offsets.length <= TARGET_ROWS &&
+      this.rows + timestamps.offsets.length <= TARGET_ROWS &&
       this.#bytes + bytes <= TARGET_BYTES &&
       spanMs <= MAX_SPAN_MS &&
       !this.#lines.terms.isFull &&
@@ -93,26 +99,20 @@ export class GroupBuilder {
     return this.#metadata.hasRoomFor(group.metadata.keys());
   }
 
-  /** `parsed` has the leading rows of the chunk that need not be parsed again. */
-  async add(chunk: DecodedChunk, parsed: readonly ParsedLines[]): Promise<void> {
+  async add(chunk: DecodedChunk): Promise<void> {
     const { blocks, timestamps, blockRanges } = chunk;
-    let copiedEnd = this.rows;
-    for (const lines of parsed) {
-      this.#lines.copyRows(lines, 0, lines.rows);
-      copiedEnd += lines.rows;
-      await this.#pause();
-    }
     for (const block of blocks) {
       const size = lineBytes(block);
       this.#lineBytes += size;
-      // Parse only those rows of the block that were not copied above.
-      this.#lines.parseRows(block, Math.max(0, copiedEnd - this.rows), block.rows);
+      this.#lines.parseRows(block, 0, block.rows);
       this.#addLengths(block);
       this.#metadata.addBlock(block, this.#idIndex.addBlock(block, size));
       await this.#pause();
     }
-    this.#digests.add(encodeDigests(computeDigests(blocks, timestamps)!));
-    this.#blockRanges.add(blockRanges);
+    if (blockRanges !== undefined) {
+      this.#digests.add(encodeDigests(computeDigests(blocks, timestamps)!));
+      this.#blockRanges.add(blockRanges);
+    }
     this.#endChunk(chunk);
   }
 
@@ -135,11 +135,13 @@ export class GroupBuilder {
     this.#endChunk(extent);
   }
 
-  #endChunk({ timestamps, bytes }: ChunkExtent): void {
+  #endChunk(extent: ChunkExtent): void {
+    const { timestamps, bytes } = extent;
+    const { firstMs, lastMs } = findBounds(extent);
     this.#timestamps.push(timestamps);
     this.#chunkEndRows.push(this.rows);
-    this.#minMs = Math.min(this.#minMs, timestamps.baseMs);
-    this.#maxMs = Math.max(this.#maxMs, timestamps.baseMs + timestamps.offsets.at(-1)!);
+    this.#minMs = Math.min(this.#minMs, firstMs);
+    this.#maxMs = Math.max(this.#maxMs, lastMs);
     this.#bytes += bytes;
   }
 
@@ -198,7 +200,7 @@ export class GroupBuilder {
     let row = 0;
     let previousMs = this.#minMs;
     for (const { baseMs, offsets } of this.#timestamps) {
-      deltas[row++] = baseMs - previousMs;
+      deltas[row++] = baseMs + offsets[0]! - previousMs;
       for (let index = 1; index < offsets.length; index++)
         deltas[row++] = offsets[index]! - offsets[index - 1]!;
       previousMs = baseMs + offsets.at(-1)!;
@@ -236,6 +238,10 @@ export class GroupBuilder {
     }
     return entries;
   }
+}
+
+function findBounds({ bounds, timestamps: { baseMs, offsets } }: ChunkExtent): MsBounds {
+  return bounds ?? { firstMs: baseMs, lastMs: baseMs + offsets.at(-1)! };
 }
 
 function hasValues(ids: Int32Array): boolean {

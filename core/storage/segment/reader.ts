@@ -66,7 +66,7 @@ export class Segment {
   readonly memoryBytes: number;
   readonly footer: Footer;
   readonly sections: SectionReader;
-  readonly #groups: readonly GroupReader[];
+  readonly groups: readonly GroupReader[];
   readonly #ids: IdIndex;
   #groupSearch: GroupSearch | undefined;
   /** By the position of their first chunk in the chunk table. Queries share these objects. */
@@ -78,11 +78,11 @@ export class Segment {
     this.footer = footer;
     this.sections = new SectionReader(source, footer.offsets);
     this.#ids = new IdIndex(footer, this.sections);
-    this.#groups = footer.directory.groups.map(
+    this.groups = footer.directory.groups.map(
       (entry, index, { length: count }) =>
         new GroupReader(entry, this.sections, this.#ids, { segment: source.size, index, count }),
     );
-    this.rows = sumRows(this.#groups);
+    this.rows = sumRows(this.groups);
     this.memoryBytes = memoryBytes + LOCATED_CHUNK_BYTES * footer.chunks.count;
   }
 
@@ -112,7 +112,7 @@ export class Segment {
     const { chunks } = this.footer;
     const position = chunks.find(fingerprint, ref);
     const isIndexed = position >= 0 && chunks.rows[position]! > 0;
-    return isIndexed && chunks.group[position]! < this.#groups.length ? position : -1;
+    return isIndexed && chunks.group[position]! < this.groups.length ? position : -1;
   }
 
   /**
@@ -183,7 +183,7 @@ export class Segment {
   }
 
   #create(first: number, last: number, count: number): LocatedChunks {
-    const group = this.#groups[this.footer.chunks.group[first]!]!;
+    const group = this.groups[this.footer.chunks.group[first]!]!;
     return new LocatedChunks(this, group, first, last, count);
   }
 

@@ -20,7 +20,6 @@ import type { Codecs } from "../../ports/codecs.ts";
 import type {
   BlockHandle,
   BlockReadOptions,
-  CompressedRows,
   InMemoryBlock,
   RowSelection,
   SpanData,
@@ -28,7 +27,6 @@ import type {
 import type { BlockMeta, ChunkTable } from "../chunk/decode.ts";
 import {
   type BlockCodecs,
-  decodeBlock,
   readBlock,
   readCompressedSymbols,
   readEncodedSymbols,
@@ -36,8 +34,8 @@ import {
 } from "../chunk/decode.ts";
 import { parseChunkKey } from "../chunk/keys.ts";
 import { takeRows } from "../chunk/prefilter.ts";
-import { decodeSharedSymbols, withSymbols } from "../chunk/shared-symbols.ts";
 import { compactSymbols } from "../chunk/sort.ts";
+import { decodeRows } from "../wal/runs.ts";
 import { warnUnreadable } from "./unreadable.ts";
 
 export interface OpenOptions {
@@ -178,39 +176,21 @@ function withRowSelection(codecs: Codecs, rows: readonly number[], chunk: Uint8A
 
 export function createInMemoryHandle(
   block: InMemoryBlock,
-  { codecs, blockCodecs = codecs, stats }: OpenOptions,
+  { stats }: Pick<OpenOptions, "stats">,
 ): BlockHandle {
-  const { minTime, maxTime, rows, bytes, symbols, selection } = block;
+  const { minTime, maxTime, rows, bytes } = block;
   const read = () => {
     if (stats !== undefined) {
       stats.headLines += rows;
       stats.headBytes += bytes;
     }
-    const content = symbols
-      ? withSymbols(block.content, decodeSharedSymbols(symbols))
-      : block.content;
-    if (!("compressed" in content)) return content;
-    if (selection !== undefined && selection.length < rows)
-      return decodeSelectedRows(block, content, selection, codecs);
-    const { compressed, ...rest } = content;
-    return decodeBlock(
-      compressed,
-      { rows, uncompressedSize: bytes },
-      { ...rest, codecs: blockCodecs },
-    );
+    return decodeEncodedBlock(block);
   };
   return { minTime, maxTime, rows, bytes, read };
 }
 
-async function decodeSelectedRows(
-  { rows, bytes }: InMemoryBlock,
-  { compressed, ...format }: CompressedRows,
-  selection: readonly number[],
-  codecs: Codecs,
-): Promise<Block> {
-  const options = { ...format, codecs: withRowSelection(codecs, selection, compressed) };
-  const block = await decodeBlock(compressed, { rows, uncompressedSize: bytes }, options);
-  return selection.length <= MAX_SPARSE_FRACTION * rows ? compactSymbols(block) : block;
+export function decodeEncodedBlock({ content, rows }: InMemoryBlock): Block {
+  return "encoded" in content ? decodeRows(content.encoded, rows) : content;
 }
 
 /** Reads a block. If it is corrupt, adds a query warning and returns undefined. */
@@ -235,14 +215,4 @@ export function toBlockHandle(block: Block): BlockHandle {
   const minTime = times[0]!;
   const maxTime = times[rows - 1]!;
   return { minTime, maxTime, rows, bytes: text.length, isDecoded: true, read: () => block };
-}
-
-/**
- * Converts the handle of an ingester's block to plain data that can be sent to a worker thread. If
- * the block was moved to disk to save memory, it is read back.
- */
-export async function toInMemoryBlock(handle: BlockHandle): Promise<InMemoryBlock> {
-  if (handle.load !== undefined) return await handle.load();
-  const { minTime, maxTime, rows, bytes } = handle;
-  return { minTime, maxTime, rows, bytes, content: handle.content!() };
 }

@@ -6,7 +6,6 @@
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import type { ParsedLines } from "../segment/line-parser.ts";
 
 /** The components of a chunk's key. */
 export interface ChunkLocation {
@@ -24,8 +23,6 @@ export interface IndexEntry extends ChunkLocation {
 export interface StoredChunk extends IndexEntry {
   /** The whole object in Loki's chunk format. */
   readonly object: Uint8Array;
-  /** The leading lines of the chunk, if an ingester has already parsed them. */
-  readonly parsed?: readonly ParsedLines[] | undefined;
   /** The sink keeps it up to date. */
   readonly segment?: SegmentState | undefined;
 }

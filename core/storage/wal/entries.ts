@@ -141,32 +141,45 @@ const COMPARED_SYMBOLS = 64;
 
 /** Reads the rows of several streams into one batch, whose lines point into the given bytes. */
 export class RowReader {
-  /** The number of rows so far, and their encoded size. */
+  /** The number of rows so far. */
   rows = 0;
-  bytes = 0;
   readonly #cursor: ByteCursor;
   readonly #view: DataView;
-  #timeWords = new Uint32Array(2 * INITIAL_ROWS);
-  #starts = new Uint32Array(INITIAL_ROWS);
-  #ends = new Uint32Array(INITIAL_ROWS);
-  #pairStarts = new Uint32Array(INITIAL_ROWS + 1);
-  #pairs = new Uint32Array(2 * INITIAL_ROWS);
+  #timeWords: Uint32Array;
+  #starts: Uint32Array;
+  #ends: Uint32Array;
+  #pairStarts: Uint32Array;
+  #pairs: Uint32Array;
   /** Most symbols are unique IDs. They are decoded together, and may contain duplicates. */
   readonly #symbols = new ByteWriter();
   readonly #symbolSizes: number[] = [];
   /** For each position in a row, the offset of the latest symbol there, and its index plus one. */
-  readonly #previous = new Uint32Array(2 * COMPARED_SYMBOLS);
+  readonly #previous: number[] = [];
 
-  constructor(bytes: Uint8Array) {
+  constructor(bytes: Uint8Array, rows = INITIAL_ROWS) {
     this.#cursor = new ByteCursor(bytes);
     this.#view = toDataView(bytes);
+    // The columns share one buffer, since creating a buffer costs more than decoding a row.
+    const columns = new Uint32Array(9 * rows + 1);
+    this.#timeWords = columns.subarray(0, 2 * rows);
+    this.#starts = columns.subarray(2 * rows, 3 * rows);
+    this.#ends = columns.subarray(3 * rows, 4 * rows);
+    this.#pairStarts = columns.subarray(4 * rows, 5 * rows + 1);
+    this.#pairs = columns.subarray(5 * rows + 1);
   }
 
   /** Reads the row count and the rows at an offset from which `skipRows` has succeeded. */
-  read(offset: number, { baseLow, baseHigh, hasMetadata }: RowEncoding): void {
+  read(offset: number, encoding: RowEncoding): void {
     const cursor = this.#cursor;
     cursor.offset = offset;
-    const end = this.rows + cursor.uvarint();
+    const count = cursor.uvarint();
+    this.readRows(cursor.offset, count, encoding);
+  }
+
+  readRows(offset: number, count: number, { baseLow, baseHigh, hasMetadata }: RowEncoding): void {
+    const cursor = this.#cursor;
+    cursor.offset = offset;
+    const end = this.rows + count;
     if (end > this.#starts.length) this.#grow(Math.max(end, 4 * this.#starts.length));
     const timeWords = this.#timeWords;
     for (let row = this.rows; row < end; row++) {
@@ -182,7 +195,6 @@ export class RowReader {
       this.#readPairs(row, hasMetadata ? cursor.uvarint() : 0);
     }
     this.rows = end;
-    this.bytes += cursor.offset - offset;
   }
 
   take(): Block {
@@ -225,10 +237,11 @@ export class RowReader {
     const size = cursor.offset - start;
     const previous = this.#previous;
     // Symbols of different sizes already differ in their prefixes.
-    const other = previous[slot]!;
+    const isNew = slot === previous.length;
+    const other = isNew ? start : previous[slot]!;
     let equal = 0;
     while (equal < size && bytes[other + equal] === bytes[start + equal]) equal++;
-    if (equal < size || previous[slot + 1] === 0) {
+    if (equal < size || isNew) {
       this.#symbols.copy(this.#view, start, cursor.offset);
       previous[slot] = start;
       previous[slot + 1] = this.#symbolSizes.push(textSize);

@@ -45,9 +45,20 @@ export const RECORD = {
   checkpoint: 3,
   /** Entries with a counter. */
   entries2: 4,
-  /** Entries with a counter and structured metadata; the only version written. */
+  /** Entries with a counter and structured metadata. */
   entries3: 5,
+  /** The two types that lokits writes. Their numbers leave room for further ones of Loki. */
+  rows: 64,
+  manifest: 65,
 } as const;
+
+/**
+ * A file that exists while the WAL has records which only this format has. Loki and the readers of
+ * earlier formats take it for the latest checkpoint, and fail to start because it is no folder.
+ */
+export const FORMAT_GUARD = "checkpoint.999999999";
+
+export const PARTS_FOLDER = "parts";
 
 /** Formats a segment's file name, such as "00000003". */
 export function segmentName(index: number): string {
@@ -73,7 +84,7 @@ export function checkpointName(index: number): string {
  */
 export function parseCheckpoint(name: string): { index: number; partial: boolean } | undefined {
   const match = /^checkpoint\.(\d{1,15})(\.tmp)?$/.exec(name);
-  if (match === null) return undefined;
+  if (match === null || name === FORMAT_GUARD) return undefined;
   return { index: Number(match[1]), partial: match[2] !== undefined };
 }
 

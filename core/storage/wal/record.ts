@@ -13,6 +13,8 @@ import { BatchRows, type RowRange, rangeOf } from "../../model/row-range.ts";
 import { type CheckpointSeries, decodeCheckpointSeries } from "./checkpoint-record.ts";
 import { createRowEncoding, type RowEncoding, RowReader, RowWriter, skipRows } from "./entries.ts";
 import { RECORD } from "./layout.ts";
+import { type Manifest, readManifest } from "./manifest.ts";
+import { type RowsRecord, readRowsRecord } from "./rows-record.ts";
 
 /** The streams that a push created. */
 export interface SeriesRecord {
@@ -40,7 +42,7 @@ export interface EntriesGroup {
   readonly rows: Block;
 }
 
-export type WalRecord = SeriesRecord | EntriesRecord | CheckpointSeries;
+export type WalRecord = SeriesRecord | EntriesRecord | CheckpointSeries | RowsRecord | Manifest;
 
 /** An entries record whose rows are valid, and still encoded. */
 export interface EncodedEntries extends Omit<EntriesRecord, "groups"> {
@@ -55,7 +57,7 @@ interface EncodedGroup extends Omit<EntriesGroup, "rows"> {
   readonly offset: number;
 }
 
-export type ScannedRecord = SeriesRecord | EncodedEntries | CheckpointSeries;
+export type ScannedRecord = Exclude<WalRecord, EntriesRecord> | EncodedEntries;
 
 /** The type byte of the Prometheus series record nested in Loki's. */
 const PROMETHEUS_SERIES = 1;
@@ -148,6 +150,10 @@ export function scanRecord(bytes: Uint8Array): ScannedRecord {
       return scanEntries(cursor, type);
     case RECORD.checkpoint:
       return decodeCheckpointSeries(bytes);
+    case RECORD.rows:
+      return readRowsRecord(cursor);
+    case RECORD.manifest:
+      return readManifest(cursor);
     default:
       throw new Corrupt(`unknown record type: ${type}`);
   }

@@ -17,10 +17,19 @@ export async function replaceSmallFile(
 ): Promise<void> {
   const temporaryName = `${name}.new`;
   if ((await disk.list("")).includes(temporaryName)) await disk.remove(temporaryName);
-  const file = await disk.append(temporaryName);
+  await writeSyncedFile(disk, temporaryName, bytes);
+  await disk.rename(temporaryName, name);
+}
+
+/** The file must not exist. */
+export async function writeSyncedFile(
+  disk: WalDisk,
+  path: string,
+  bytes: Uint8Array,
+): Promise<void> {
+  const file = await disk.append(path);
   await file
     .write(bytes)
     .then(() => file.sync())
     .finally(() => file.close());
-  await disk.rename(temporaryName, name);
 }

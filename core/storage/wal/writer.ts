@@ -57,6 +57,8 @@ export class WalWriter {
   #closed = false;
   readonly #closing = new AbortController();
   #batchScheduled = false;
+  /** While a roll waits, the pending records belong behind it. */
+  #waitingRolls = 0;
   #syncScheduled = false;
   #pendingProbe: Promise<void> | undefined;
 
@@ -133,11 +135,21 @@ export class WalWriter {
 
   /**
    * Syncs and closes the current segment and starts a new one. Returns the index of the closed
-   * segment.
+   * segment, which ends with the records that were logged before this call.
    */
   roll(): Promise<number> {
     if (this.#closed) return Promise.reject(new Unavailable("wal is stopped"));
-    return this.#enqueue(() => this.#segments.roll());
+    const earlier = this.#pending.splice(0);
+    this.#waitingRolls++;
+    return this.#enqueue(async () => {
+      try {
+        while (earlier.length > 0) await this.#writeBatch(earlier);
+        return await this.#segments.roll();
+      } finally {
+        this.#waitingRolls--;
+        this.#scheduleBatch();
+      }
+    });
   }
 
   /**
@@ -194,15 +206,14 @@ export class WalWriter {
       const delay = this.#commitDelay?.beforeWrite(this.#pending);
       if (delay !== undefined) await delay;
       this.#batchScheduled = false;
-      await this.#writeBatch();
+      if (this.#waitingRolls === 0) await this.#writeBatch();
     });
   }
 
-  async #writeBatch(): Promise<void> {
-    const batch = this.#takeBatch();
+  async #writeBatch(queue = this.#pending): Promise<void> {
+    const batch = this.#takeBatch(queue);
     if (batch.length === 0) return;
-    // Records that did not fit get a new job at the end of the queue, so they cannot starve a
-    // waiting roll().
+    // Records that did not fit get a new job at the end of the queue, so they cannot starve others.
     this.#scheduleBatch();
     const { sync } = this.#options;
     try {
@@ -216,16 +227,16 @@ export class WalWriter {
     for (const { resolve } of batch) resolve();
   }
 
-  #takeBatch(): PendingWrite[] {
+  #takeBatch(queue: PendingWrite[]): PendingWrite[] {
     const maxSize = this.#segments.maxBatchSize;
     let size = 0;
     let count = 0;
-    for (const { size: writeSize } of this.#pending) {
+    for (const { size: writeSize } of queue) {
       if (count > 0 && size + writeSize > maxSize) break;
       size += writeSize;
       count++;
     }
-    return this.#pending.splice(0, count);
+    return queue.splice(0, count);
   }
 
   #scheduleSync(): void {

@@ -63,8 +63,7 @@ export function* partitionSpans(
       const bytes = estimateLineBytes(span);
       lineBytes += bytes;
       const sharesFetch = span.kind === "remote" && span.slice !== undefined;
-      // A span with `bytes` of 0 is already in memory and needs no fetch.
-      if (span.bytes > 0 && !sharesFetch) fetches++;
+      if (span.bytes > 0 && span.kind !== "memory" && !sharesFetch) fetches++;
       else inMemoryBytes += bytes + IN_MEMORY_SPAN_BYTES;
     }
     const fairShareBytes =

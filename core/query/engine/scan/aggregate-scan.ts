@@ -7,8 +7,6 @@
  * 3. Ingesters aggregate the rows that only they hold, and other queriers shares of the stored ones.
  * 4. Indexed rows are aggregated from the index's columns, or from cached columns of their text.
  * 5. Workers decode and aggregate the remaining lines.
- *
- * Direct runs (see direct-runs.ts) start at phase 4.
  */
 
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
@@ -41,11 +39,11 @@ import {
   byLow,
   clipSpan,
   listParts,
+  listSpans,
   type OrderedSpan,
   widenToWholeMs,
 } from "../spans/scan-order.ts";
 import type { SpansInOrder } from "../spans/scan-ranges.ts";
-import { splitOffDirectRuns } from "./direct-runs.ts";
 import { isIndexFailure } from "./index-failure.ts";
 import { IndexScan, locateChunks } from "./index-scan.ts";
 import { aggregateLargePartition } from "./large-partition.ts";
@@ -93,7 +91,7 @@ export async function aggregateSources(
   options: AggregateOptions,
 ): Promise<void> {
   const index = createIndexScan(plan, leaves, context, options);
-  const { direct, others: inputs, directOnlyStreams } = splitOffDirectRuns(found);
+  const inputs = listSpans(found);
   let streams = index.bypassReason ? await groupByStream(inputs, plan, context) : undefined;
   // If the query must read every line anyway, look up the index only when there are replicas to
   // deduplicate.
@@ -102,31 +100,25 @@ export async function aggregateSources(
     // Group after the lookup, because grouping uses the exact bounds that the lookup finds.
     streams = await groupByStream(inputs, plan, context);
   }
-  context.stats.streams += streams.length + directOnlyStreams;
-  await aggregateSpans({ streams, direct }, plan, leaves, context, options, index);
+  context.stats.streams += streams.length;
+  await aggregateSpans(streams, plan, leaves, context, options, index);
 }
 
 /**
- * Aggregates spans and direct runs into `leaves`. After a failure, the caller must abort the signal to
+ * Aggregates spans into `leaves`. After a failure, the caller must abort the signal to
  * stop the remaining tasks.
  */
 export async function aggregateSpans(
-  { streams, direct }: { streams: readonly SpansInOrder[]; direct: readonly StreamSpans[] },
+  streams: readonly SpansInOrder[],
   plan: MetricScan,
   leaves: readonly LeafRun[],
   context: ScanContext,
   options: AggregateOptions,
   index = createIndexScan(plan, leaves, context, options),
 ): Promise<void> {
-  if (options.cache === undefined)
-    return await scanSpans(streams, plan, leaves, context, options, index, direct);
   const scan = (uncached: readonly SpansInOrder[]) =>
     scanSpans(uncached, plan, leaves, context, options, index);
   await aggregateWithCache(streams, { plan, leaves, cache: options.cache, scan }, context);
-  if (direct.length === 0) return;
-  // The cache has now stored the state of the leaves, which must not include direct runs.
-  const directIndex = createIndexScan(plan, leaves, context, options);
-  await scanSpans([], plan, leaves, context, options, directIndex, direct);
 }
 
 function createIndexScan(
@@ -146,7 +138,6 @@ async function scanSpans(
   context: ScanContext,
   options: AggregateOptions,
   index: IndexScan,
-  direct: readonly StreamSpans[] = [],
 ): Promise<void> {
   const pacer = new Pacer(context.clock, context.signal);
   const pushdown = new Pushdown();
@@ -166,10 +157,8 @@ async function scanSpans(
     if ((position + 1) % STREAMS_PER_STEP === 0) await pacer.step();
   }
   const timeRange = { low: plan.scan.from, high: plan.scan.through - 1n };
-  const unreadDirect = await index.run(targets, timeRange, direct);
-  const unreadStreams = listUnreadSpans(localStreams, targets).concat(
-    await groupByStream(unreadDirect, plan, context),
-  );
+  await index.run(targets, timeRange);
+  const unreadStreams = listUnreadSpans(localStreams, targets);
   for await (const result of runTasks(unreadStreams, plan, context, options))
     await mergeResult(result, leaves, context);
   const scanHere = (share: readonly SpansInOrder[], signal: AbortSignal) =>

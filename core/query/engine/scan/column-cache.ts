@@ -17,7 +17,7 @@ import { unlessAborted } from "../../../lib/concurrency/unless-aborted.ts";
 import { getOrInsert } from "../../../model/maps.ts";
 import { addStats } from "../../../model/stats.ts";
 import type { IndexedChunk, IndexedRows, RowGroup } from "../../../ports/chunk-index.ts";
-import type { RowSelection, SpanData } from "../../../ports/log-source.ts";
+import type { PartRun, RowSelection, SpanData } from "../../../ports/log-source.ts";
 import {
   type ExtractResult,
   type ExtractTask,
@@ -312,12 +312,14 @@ function planRead(target: ScanTarget, pieces: Piece[]): ChunkRead | undefined {
     return { target, pieces, lineBytes, bytes: taskInputBytes(span), fetch };
   }
   if (span?.kind !== "memory") return undefined;
-  const runs: readonly IndexedRows[] = span.indexed!.runs;
-  pieces.sort((a, b) => runs.indexOf(a.run) - runs.indexOf(b.run));
-  const selection = runs.map((run) =>
-    pieces.find((piece) => piece.run === run)?.rows.map((row) => row - run.firstRow),
-  );
-  const selected = span.indexed!.select(selection);
+  // The span returns its rows in this order.
+  const toRun = ({ run }: Piece) => run as PartRun;
+  pieces.sort((a, b) => toRun(a).part - toRun(b).part || toRun(a).frame - toRun(b).frame);
+  const runs = pieces.map((piece) => ({
+    run: toRun(piece),
+    rows: piece.rows.map((row) => row - piece.run.firstRow),
+  }));
+  const selected = span.indexed!.select({ runs })!;
   const { data, lineBytes = 0 } = selected;
   return data && { target, pieces, lineBytes, bytes: taskInputBytes(selected), fetch: data };
 }

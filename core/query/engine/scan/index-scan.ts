@@ -11,7 +11,6 @@ import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { countsBytes } from "../../../logql/syntax/ast.ts";
 import { type StreamId, sumRows } from "../../../model/block.ts";
 import { addTextReason } from "../../../model/stats.ts";
-import { nsToMsCeil } from "../../../model/time.ts";
 import type {
   ChunkIndex,
   ChunkKey,
@@ -22,7 +21,6 @@ import type {
   RowSet,
   Timestamps,
 } from "../../../ports/chunk-index.ts";
-import type { MsBounds, StreamSpans } from "../../../ports/log-source.ts";
 import { countRows, hasRow, intersect, union } from "../../../storage/segment/row-set.ts";
 import { ColumnAggregator } from "../operators/columns/aggregate.ts";
 import type { ColumnBatch } from "../operators/columns/column-pipeline.ts";
@@ -33,13 +31,13 @@ import { toIndexCondition } from "../plan/index-condition.ts";
 import type { Consumer } from "../plan/physical.ts";
 import { and, combineForStream, countSearches, type Predicate, TRUE } from "../plan/predicate.ts";
 import type { ScanContext } from "../runtime/context.ts";
-import type { ScanBounds, ScanTarget, SourceSpan } from "../spans/scan-order.ts";
+import type { ScanBounds, ScanTarget } from "../spans/scan-order.ts";
 import { type Candidates, type GroupRuns, RowMarker, selectRows, TextRows } from "./batch-rows.ts";
 import type { ColumnCacheOptions } from "./column-cache.ts";
-import { getDirectIndex } from "./direct-runs.ts";
 import { createSecondPass, type Evaluation, type SecondPass } from "./extracted-scan.ts";
 import { isIndexFailure } from "./index-failure.ts";
 import { SpanNarrower } from "./narrow-spans.ts";
+import { type PartRuns, PartTargets } from "./part-runs.ts";
 
 /**
  * Runs that are searched together, because they share a row group and the same label predicates
@@ -48,6 +46,8 @@ import { SpanNarrower } from "./narrow-spans.ts";
 interface SearchUnit extends GroupRuns {
   /** One element per consumer. */
   readonly labelPredicates: readonly Predicate[];
+  /** Set for a group of an ingester's part. It replaces `targets` and `runs`, which are empty. */
+  readonly partRuns?: PartRuns;
 }
 
 /** The rows of one group that were evaluated, but not yet aggregated. */
@@ -65,6 +65,7 @@ interface EvaluatedRows {
  * memory used.
  */
 const MAX_SEARCH_GROUPS = 256;
+const MAX_PART_GROUPS = 8;
 const CONCURRENT_SEARCHES = 2048;
 const MAX_BATCH_ROWS = 1 << 19;
 /**
@@ -76,7 +77,6 @@ const MAX_BATCH_GROUPS = 48;
 const BATCH_ROW_BYTES = 16;
 /** The fraction of the memory for queries that a batch may take. */
 const BATCH_MEMORY_FRACTION = 1 / 16;
-const DIRECT_BATCH = 256;
 
 /** Looks up stored chunks in their index, and sets `chunk` on each target that is found. */
 export async function locateChunks(targets: readonly ScanTarget[], context: ScanContext) {
@@ -177,40 +177,30 @@ export class IndexScan {
   /**
    * Aggregates the rows that the index can answer, and narrows each target's span to the rows that
    * must still be read. `timeRange` applies to the targets that have no `extent`.
-   * Returns what must still be read of `direct`, which must be empty if the index is bypassed.
    */
-  async run(
-    targets: readonly ScanTarget[],
-    timeRange?: ScanBounds,
-    direct: readonly StreamSpans[] = [],
-  ): Promise<SourceSpan[]> {
-    if (targets.length === 0 && direct.length === 0) return [];
+  async run(targets: readonly ScanTarget[], timeRange: ScanBounds): Promise<void> {
+    if (targets.length === 0) return;
     const { stats } = this.#context;
-    if (this.bypassReason !== undefined) {
-      addTextReason(stats, this.bypassReason, targets.length);
-      return [];
-    }
-    const builder = new SearchUnitBuilder(this.#consumers);
-    builder.addTargets(targets, timeRange);
-    builder.addDirectRuns(direct);
-    return await this.#context.memory.child().use(async (memory) => {
-      const narrower = new SpanNarrower(stats, memory);
+    if (this.bypassReason !== undefined)
+      return addTextReason(stats, this.bypassReason, targets.length);
+    const builder = new SearchUnitBuilder(this.#consumers, timeRange);
+    builder.addTargets(targets);
+    await this.#context.memory.child().use(async (memory) => {
+      const narrower = new SpanNarrower(stats, memory, timeRange);
       await this.#scanUnits(builder.build(), timeRange, narrower, memory);
-      const unreadDirect = narrower.listUnreadDirect();
       narrower.apply(targets);
-      return unreadDirect;
     });
   }
 
   async #scanUnits(
     units: SearchUnit[],
-    timeRange: ScanBounds | undefined,
+    timeRange: ScanBounds,
     narrower: SpanNarrower,
     memory: MemoryReservation,
   ): Promise<void> {
     while (units.length > 0) {
       const searches = units
-        .splice(0, this.#maxConcurrentGroups)
+        .splice(0, this.#countConcurrentUnits(units))
         .map((unit) => this.#search(unit).catch((error) => fallBackToText(unit, error, narrower)));
       const found = (await Promise.all(searches)).filter((candidates) => candidates !== undefined);
       while (found.length > 0) {
@@ -231,6 +221,14 @@ export class IndexScan {
         memory.release(batchBytes);
       }
     }
+  }
+
+  /** A group of a part may get a run for each of its rows, so few of those are listed at a time. */
+  #countConcurrentUnits(units: readonly SearchUnit[]): number {
+    const first = units.slice(0, this.#maxConcurrentGroups);
+    let partGroups = 0;
+    const end = first.findIndex(({ partRuns }) => partRuns && ++partGroups > MAX_PART_GROUPS);
+    return end < 0 ? first.length : end;
   }
 
   /** Completes the leaves of a metric query. */
@@ -263,14 +261,14 @@ export class IndexScan {
     });
     const matches = await Promise.all(matching);
     await this.#pacer.step();
-    return findCandidates(unit, matches);
+    const possible = matches.map((match) => match.possible).reduce(union);
+    if (possible === "none") return undefined;
+    const runs = (await unit.partRuns?.list(possible, this.#context)) ?? unit;
+    return findCandidates(runs, matches, possible);
   }
 
   /** Reads and evaluates the columns. It changes nothing, so a read may fail. */
-  async #evaluate(
-    candidates: Candidates,
-    timeRange: ScanBounds | undefined,
-  ): Promise<EvaluatedRows> {
+  async #evaluate(candidates: Candidates, timeRange: ScanBounds): Promise<EvaluatedRows> {
     const { group, targets, matches } = candidates;
     const context = this.#context;
     const isMetricQuery = this.#aggregators.length > 0;
@@ -335,10 +333,12 @@ function countConsumerSearches({ linePredicate, labelPredicates }: Consumer): nu
 }
 
 /** Returns the runs that have a possible match, or undefined if there are none. */
-function findCandidates(unit: GroupRuns, matches: readonly RowMatch[]): Candidates | undefined {
-  const possible = matches.map((match) => match.possible).reduce(union);
-  if (possible === "none") return undefined;
-  if (possible === "all") {
+function findCandidates(
+  unit: GroupRuns,
+  matches: readonly RowMatch[],
+  possible: RowSet,
+): Candidates | undefined {
+  if (possible === "all" && unit.runs.length > 0) {
     const { group, targets, runs } = unit;
     return { group, targets, runs, matches, possible, count: sumRows(runs) };
   }
@@ -363,11 +363,13 @@ function flagOtherRows(flags: Uint8Array, rows: Uint32Array, accepted: RowSet): 
 
 /** Leaves all rows of the runs to the text scan if the index has failed. Rethrows other errors. */
 function fallBackToText(
-  { targets, runs }: GroupRuns,
+  { targets, runs, partRuns }: GroupRuns & Pick<SearchUnit, "partRuns">,
   error: unknown,
   narrower: SpanNarrower,
 ): undefined {
   if (!isIndexFailure(error)) throw error;
+  for (const target of partRuns?.targets ?? [])
+    narrower.keepGroupForTextScan(target, partRuns!.source);
   for (const [index, run] of runs.entries())
     narrower.keepForTextScan(targets[index]!, run, "all", "their index segment cannot be read");
 }
@@ -376,6 +378,7 @@ function fallBackToText(
 interface PredicateVariant {
   readonly labelPredicates: readonly Predicate[];
   readonly units: Map<RowGroup, SearchUnit>;
+  readonly inParts: PartTargets;
 }
 
 /**
@@ -386,51 +389,35 @@ class SearchUnitBuilder {
   readonly #consumers: readonly Consumer[];
   readonly #filteredNames: ReadonlySet<string>;
   readonly #variants = new Map<string, PredicateVariant>();
+  readonly #timeRange: ScanBounds;
   #lastStream: StreamId | undefined;
   #lastVariant: PredicateVariant | undefined;
 
-  constructor(consumers: readonly Consumer[]) {
+  constructor(consumers: readonly Consumer[], timeRange: ScanBounds) {
+    this.#timeRange = timeRange;
     const conditions = consumers.flatMap(({ labelPredicates }) => labelPredicates);
     this.#consumers = consumers;
     this.#filteredNames = new Set(conditions.flatMap(({ names }) => names));
   }
 
-  addTargets(targets: readonly ScanTarget[], timeRange: ScanBounds | undefined): void {
-    const rangeMs = timeRange ? toMsBounds(timeRange) : { firstMs: -Infinity, lastMs: Infinity };
+  addTargets(targets: readonly ScanTarget[]): void {
     for (const target of targets) {
       const variant = this.#getVariant(target.stream);
       const { chunk, span } = target;
-      if (chunk !== undefined) {
-        addRun(variant, target, chunk);
-      } else if (span?.kind === "memory" && span.indexed !== undefined) {
-        const { firstMs, lastMs } = (target.extent && toMsBounds(target.extent)) ?? rangeMs;
-        const { runs } = span.indexed;
-        for (let index = 0; index < runs.length; index++) {
-          const run = runs[index]!;
-          if (run.lastMs >= firstMs && run.firstMs <= lastMs) addRun(variant, target, run);
-        }
-      }
-    }
-  }
-
-  /** The loops are short and separate so that the processor can wait for many cache misses at once. */
-  addDirectRuns(direct: readonly StreamSpans[]): void {
-    for (let first = 0; first < direct.length; first += DIRECT_BATCH) {
-      const targets = direct.slice(first, first + DIRECT_BATCH);
-      const runLists = targets.map((target) => getDirectIndex(target).runs);
-      const firstRuns = runLists.map((runs) => runs[0]!);
-      const firstGroups = firstRuns.map(({ group }) => group);
-      targets.forEach((target, position) => {
-        const variant = this.#getVariant(target.stream);
-        const runs = runLists[position]!;
-        addRun(variant, target, firstRuns[position]!, firstGroups[position]);
-        for (let index = 1; index < runs.length; index++) addRun(variant, target, runs[index]!);
-      });
+      if (chunk !== undefined) addRun(variant, target, chunk);
+      else if (span?.kind === "memory" && span.indexed?.groups.length)
+        variant.inParts.add(target, span.indexed);
     }
   }
 
   build(): SearchUnit[] {
-    return [...this.#variants.values()].flatMap(({ units }) => [...units.values()]);
+    return [...this.#variants.values()].flatMap(({ labelPredicates, units, inParts }) => [
+      ...units.values(),
+      ...inParts.listGroups().map((partRuns) => {
+        const { group } = partRuns.source;
+        return { group, labelPredicates, targets: [], runs: [], partRuns };
+      }),
+    ]);
   }
 
   #getVariant(stream: StreamId): PredicateVariant {
@@ -455,22 +442,22 @@ class SearchUnitBuilder {
     const labelPredicates = this.#consumers.map((consumer) =>
       toIndexCondition(combineForStream(consumer.labelPredicates, isStreamLabel)),
     );
-    const variant = { labelPredicates, units: new Map() };
+    const variant = {
+      labelPredicates,
+      units: new Map(),
+      inParts: new PartTargets(this.#timeRange),
+    };
     this.#variants.set(key, variant);
     return variant;
   }
-}
-
-function toMsBounds({ low, high }: ScanBounds): MsBounds {
-  return { firstMs: nsToMsCeil(low), lastMs: nsToMsCeil(high) };
 }
 
 function addRun(
   { labelPredicates, units }: PredicateVariant,
   target: ScanTarget,
   run: IndexedRows,
-  group = run.group,
 ) {
+  const { group } = run;
   let unit = units.get(group);
   if (unit === undefined) {
     unit = { group, labelPredicates, targets: [], runs: [] };

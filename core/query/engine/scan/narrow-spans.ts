@@ -3,28 +3,29 @@
  * rows whose text is still needed. `apply` then replaces the handle (span) of each chunk with one
  * that reads only those rows, or removes it if there are none.
  *
- * In the index, a stored chunk is one run of consecutive rows. An in-memory chunk has several runs,
- * and may have a tail of rows that are not indexed yet.
+ * In the index, a stored chunk is one run of consecutive rows. An ingester's chunk has a run in each of
+ * its parts, and may have rows that are not indexed yet.
  */
 
 import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import { addTextReason, type ScanStats } from "../../../model/stats.ts";
 import { nsToMsCeil } from "../../../model/time.ts";
 import type { IndexedChunk, IndexedRows, RowSet, Timestamps } from "../../../ports/chunk-index.ts";
-import type { StreamSpans } from "../../../ports/log-source.ts";
 import {
   deriveStoredSpan,
+  type IndexedGroup,
   type MemoryIndex,
   type MsBounds,
+  type PartRun,
   type RowSelection,
+  type SelectedRun,
   type Span,
   type StoredSpan,
 } from "../../../ports/log-source.ts";
 import { countRows, listRows, newBitmap } from "../../../storage/segment/row-set.ts";
 import { REASON_RETURNS_LINES } from "../operators/columns/column-pipeline.ts";
-import type { RunPart, ScanTarget, SourceSpan } from "../spans/scan-order.ts";
+import type { RunPart, ScanBounds, ScanTarget } from "../spans/scan-order.ts";
 import { estimateLineBytes } from "../spans/scan-order.ts";
-import { getDirectIndex, toNewestSpan } from "./direct-runs.ts";
 
 /**
  * The fraction of a block's scan cost that goes to decompression, which selecting fewer rows does
@@ -36,9 +37,8 @@ const REASON_NOT_STORED = "they are not stored";
 const ROW_LIST_BYTES = 100;
 const LISTED_ROW_BYTES = 8;
 
-interface MemorySelection extends MsBounds {
-  /** The selected rows of each run of an in-memory chunk. */
-  readonly rows: (readonly number[] | undefined)[];
+interface SelectedRuns extends MsBounds {
+  readonly runs: SelectedRun[];
 }
 
 export class SpanNarrower {
@@ -46,9 +46,12 @@ export class SpanNarrower {
   readonly #stats: ScanStats;
   /** Bitmaps are compact, which matters because all selections are in memory at the same time. */
   readonly #storedRows = new Map<ScanTarget, RowSet>();
-  readonly #memoryRows = new Map<ScanTarget, MemorySelection>();
+  readonly #memoryRows = new Map<ScanTarget, SelectedRuns>();
+  readonly #textGroups = new Map<ScanTarget, IndexedGroup[]>();
+  readonly #timeRange: ScanBounds;
 
-  constructor(stats: ScanStats, memory: MemoryReservation) {
+  constructor(stats: ScanStats, memory: MemoryReservation, timeRange: ScanBounds) {
+    this.#timeRange = timeRange;
     this.#memory = memory;
     this.#stats = stats;
   }
@@ -61,31 +64,32 @@ export class SpanNarrower {
     reason: string,
     timestamps?: Timestamps,
   ) {
-    // A target without a span has direct runs (see direct-runs.ts).
-    const span = target.span ?? (target as StreamSpans).spans[0]!;
     // An in-memory target can come here once per run, but its reason is counted only once.
     if (!this.#memoryRows.has(target)) addTextReason(this.#stats, reason);
     if (rows !== "all" && reason === REASON_RETURNS_LINES)
       target.selectedRows = (target.selectedRows ?? 0) + rows.length;
-    if (span.kind !== "memory") {
+    if (target.span!.kind !== "memory") {
       this.#storedRows.set(target, rows === "all" ? rows : toBitmap(rows, run.rows));
       return;
     }
-    this.#memory.reserve(
-      ROW_LIST_BYTES + LISTED_ROW_BYTES * (rows === "all" ? run.rows : rows.length),
-    );
+    this.#memory.reserve(ROW_LIST_BYTES + (rows === "all" ? 0 : LISTED_ROW_BYTES * rows.length));
     const selection = this.#memoryRows.get(target) ?? {
-      rows: [],
+      runs: [],
       firstMs: Infinity,
       lastMs: -Infinity,
     };
     const { firstMs, lastMs } = findBounds(run, rows, timestamps);
     selection.firstMs = Math.min(selection.firstMs, firstMs);
     selection.lastMs = Math.max(selection.lastMs, lastMs);
-    const runs: readonly IndexedRows[] = span.indexed!.runs;
-    selection.rows[runs.indexOf(run)] =
-      rows === "all" ? Array.from({ length: run.rows }, (_, row) => row) : rows;
+    selection.runs.push({ run: run as PartRun, rows });
     this.#memoryRows.set(target, selection);
+  }
+
+  /** Leaves all rows that a target has in a group to the text scan, if its runs cannot be listed. */
+  keepGroupForTextScan(target: ScanTarget, source: IndexedGroup): void {
+    const textGroups = this.#textGroups.get(target) ?? [];
+    if (textGroups.push(source) === 1) addTextReason(this.#stats, "their index cannot be read");
+    this.#textGroups.set(target, textGroups);
   }
 
   /** Updates the `span` of each target. It becomes undefined if nothing is left to read. */
@@ -99,21 +103,13 @@ export class SpanNarrower {
     }
   }
 
-  /** Returns spans of the direct runs' rows that must still be read. Call it before `apply`. */
-  listUnreadDirect(): SourceSpan[] {
-    return [...this.#memoryRows]
-      .filter(([{ span }]) => span === undefined)
-      .map(([target, selection]) =>
-        toNewestSpan(target.stream, getDirectIndex(target as StreamSpans).select(selection.rows)),
-      );
-  }
-
   #narrowInMemory(target: ScanTarget, index: MemoryIndex): Span | undefined {
-    const selection = this.#memoryRows.get(target);
-    if (selection !== undefined) return index.select(selection.rows, selection);
-    if (!index.hasTail) return undefined;
-    addTextReason(this.#stats, REASON_NOT_STORED);
-    return index.select([]);
+    const bounds = this.#memoryRows.get(target);
+    const textRange = target.extent ?? this.#timeRange;
+    const textGroups = this.#textGroups.get(target);
+    const span = index.select({ runs: bounds?.runs ?? [], bounds, textRange, textGroups });
+    if (span !== undefined && bounds === undefined) addTextReason(this.#stats, REASON_NOT_STORED);
+    return span;
   }
 
   #narrowStored(target: ScanTarget, span: StoredSpan): Span | undefined {

@@ -19,13 +19,10 @@ import type { QueryMemory } from "../runtime/query-memory.ts";
 import { byLow, clipSpan } from "../spans/scan-order.ts";
 import type { SpansInOrder } from "../spans/scan-ranges.ts";
 import { aggregateSpans } from "./aggregate-scan.ts";
-import { splitOffDirectRuns } from "./direct-runs.ts";
 import type { PartialResultCache } from "./partial-results.ts";
 
 export interface PushdownOptions {
   readonly getStream: (window: StreamWindow) => StreamSpans;
-  /** Further streams, which are aggregated whole. Their spans are disjoint, and may be direct runs. */
-  readonly indexed?: readonly StreamSpans[];
   /** The statistics to which stored spans add. They become part of the result. */
   readonly stats?: ScanStats;
   readonly workers: TaskWorkers;
@@ -65,12 +62,6 @@ export async function aggregateWindows(
     streams.push({ stream, spans: clippedSpans.sort(byLow) });
     if (streams.length % WINDOWS_PER_STEP === 0) await pacer.step();
   }
-  const { direct, others } = splitOffDirectRuns([options.indexed ?? []], { areDisjoint: true });
-  for (const { stream, span, age } of others)
-    streams.push({
-      stream,
-      spans: [{ span: span!, age, low: span!.minTime, high: span!.maxTime }],
-    });
   const aggregate = async (memory: MemoryReservation) => {
     // The scan must see the spans' warnings, or it would cache an incomplete result.
     const stats = { ...newScanStats(), warnings: options.stats?.warnings ?? [] };
@@ -80,7 +71,7 @@ export async function aggregateWindows(
     const context = { stats, signal, search, clock, memory };
     try {
       const scanOptions = { workers, maxMemoryBytes, cache };
-      await aggregateSpans({ streams, direct }, plan, leaves, context, scanOptions);
+      await aggregateSpans(streams, plan, leaves, context, scanOptions);
     } finally {
       controller.abort();
     }

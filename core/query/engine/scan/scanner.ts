@@ -30,7 +30,6 @@ import type { LeafRun } from "../operators/range/leaf.ts";
 import { getDistributableStages } from "../plan/distribution.ts";
 import { encodeMessage } from "../plan/message.ts";
 import type { MetricScan } from "../plan/physical.ts";
-import { hasReusablePanes } from "../plan/reusable-panes.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import { readInPasses } from "../runtime/stream-passes.ts";
 import { type NarrowSpans, readInOrder } from "../spans/ordered-scan.ts";
@@ -43,7 +42,6 @@ import {
 } from "../spans/scan-order.ts";
 import type { ScanRequest, StreamStarts } from "../spans/scan-request.ts";
 import { type AggregateOptions, aggregatePart, aggregateSources } from "./aggregate-scan.ts";
-import { allowsDirectRuns, getDirectRunLimits } from "./direct-runs.ts";
 import { mayExtract } from "./extracted-scan.ts";
 import { createIdFilter } from "./id-filter.ts";
 import { IndexScan, locateChunks } from "./index-scan.ts";
@@ -100,14 +98,7 @@ export class SourceScanner implements Scanner {
     const { context, cancel } = createCancellableContext(parentContext);
     const findSpans = async (hints: ReadHints) => {
       const allowsUnlisted = context.allowsPushdown === true && endsWithPage(request);
-      // Such a scan reads few of its chunks, and is repeated without pushdown if one has changed.
-      const directRuns = allowsUnlisted ? getDirectRunLimits(true) : undefined;
-      const { found, unlisted } = await this.#findSpans(
-        select,
-        { ...hints, directRuns },
-        context,
-        allowsUnlisted,
-      );
+      const { found, unlisted } = await this.#findSpans(select, hints, context, allowsUnlisted);
       return listSpans([...found, unlisted.map(createBarrier)]);
     };
     try {
@@ -202,7 +193,7 @@ export class SourceScanner implements Scanner {
     const workers = this.#getWorkers(context);
     const { maxMemoryBytes = 0 } = this.#options;
     const { allowsPushdown } = context;
-    const needsText = !allowsDirectRuns(plan);
+    const needsText = plan.consumers.some(({ textReason }) => textReason !== undefined);
     const locatesChunks = !needsText || (cache !== undefined && plan.consumers.every(mayExtract));
     const select = { matchers, from, through, pass, lease: new BufferLease() };
     const hints = {
@@ -211,10 +202,6 @@ export class SourceScanner implements Scanner {
       locatesChunks,
       allowsRuns: locatesChunks,
       allowsPushdown: allowsPushdown && FAST_PATHS.pushdown.isEnabled,
-      directRuns:
-        allowsPushdown && !needsText
-          ? getDirectRunLimits(cache !== undefined && hasReusablePanes(plan))
-          : undefined,
     };
     try {
       const options = { ...this.#options, workers, maxMemoryBytes, cache };

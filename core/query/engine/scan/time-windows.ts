@@ -1,7 +1,7 @@
 /**
- * Reads a log query with a limit in growing windows of time, if it lists many unflushed chunks. The
- * chunks of quiet streams all span the whole range, so ordering them rules none out. Within a window,
- * the index's timestamps tell which have rows at all, and older row groups are not searched.
+ * Reads a log query with a limit in growing windows of time, if it lists many unflushed lines. Their
+ * chunks all span the whole range, so ordering them rules none out, and opening one reads all of it.
+ * Within a window, only the parts of that time are searched and read.
  */
 import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
 import { EMPTY_BLOCK } from "../../../model/block.ts";
@@ -25,10 +25,10 @@ export function planTimeWindows(
   request: ScanRequest,
 ): ScanRequest[] | undefined {
   const { consumer, cutoff, limit, byStream, direction } = request;
-  const { minChunks, bytesPerLine } = FAST_PATHS.timeWindows.thresholds;
+  const { minChunks, minBytes, bytesPerLine } = FAST_PATHS.timeWindows.thresholds;
   if (!consumer || !cutoff || !limit || byStream || searchesForId(consumer)) return undefined;
-  const lines = spans.length >= minChunks ? measureLines(spans, request) : undefined;
-  if (lines === undefined || lines.indexedChunks < Math.max(1, minChunks)) return undefined;
+  const lines = measureLines(spans, request);
+  if (!lines?.chunks || (lines.chunks < minChunks && lines.bytes < minBytes)) return undefined;
   const wantedBytes = limit * bytesPerLine * (consumer.hasFilter ? LINES_PER_MATCH : 1);
   let fraction = Math.max(MIN_FIRST_FRACTION, wantedBytes / lines.bytes);
   if (!(fraction <= MAX_FRACTION) || !FAST_PATHS.timeWindows.take()) return undefined;
@@ -48,14 +48,14 @@ export function planTimeWindows(
   return windows.filter((window) => window.from < window.through);
 }
 
-/** Returns undefined if a span is remote, and so can be opened only once. */
+/** Measures the unflushed lines. Returns undefined if a span is remote, and so can be opened only once. */
 function measureLines(spans: readonly SourceSpan[], request: ScanRequest) {
-  const lines = { indexedChunks: 0, bytes: 0, from: request.through, through: request.from };
+  const lines = { chunks: 0, bytes: 0, from: request.through, through: request.from };
   for (const input of spans) {
     const span = input.span!;
     if (span.kind === "remote") return undefined;
-    if (!overlapsWindow(span, request)) continue;
-    if (span.kind === "memory" && span.indexed !== undefined) lines.indexedChunks++;
+    if (span.kind !== "memory" || !span.indexed || !overlapsWindow(span, request)) continue;
+    lines.chunks++;
     const end = span.maxTime + 1n;
     const from = maxBigInt(input.neededFrom ?? span.minTime, request.from);
     const through = minBigInt(end, request.through);

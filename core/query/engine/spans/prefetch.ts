@@ -52,13 +52,10 @@ function worstCaseBytes({ kind, bytes }: Span): number {
 /** The objects that describe an in-memory span to a task, on both threads. */
 const TASK_SPAN_BYTES = 4096;
 
-/**
- * Returns the memory to reserve before a span is handed to a task. Of lines in memory, the task gets
- * a copy, which stays compressed if they are many.
- */
+/** Returns the memory to reserve before a span is handed to a task. */
 export function taskInputBytes(span: Span): number {
   if (span.kind !== "memory") return worstCaseBytes(span);
-  return TASK_SPAN_BYTES + Math.min(span.lineBytes ?? span.bytes, FULL_CHUNK_BYTES);
+  return TASK_SPAN_BYTES + (span.bytes || (span.lineBytes ?? 0));
 }
 
 export function isBeyondPage(span: Span): boolean {

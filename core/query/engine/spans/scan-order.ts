@@ -76,10 +76,7 @@ export interface ScanWindow {
   readonly direction: "forward" | "backward";
 }
 
-/**
- * A span to be narrowed by the index scan, which updates this object in place. A target with direct
- * runs (see direct-runs.ts) has only `stream`.
- */
+/** A span to be narrowed by the index scan, which updates this object in place. */
 export interface ScanTarget {
   readonly stream: StreamId;
   chunk?: IndexedChunk | undefined;

@@ -29,14 +29,7 @@ import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
 import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
 import { SUMMARY_BYTES } from "../../../model/digests.ts";
-import {
-  BadRequest,
-  MemoryExhausted,
-  ReaderLost,
-  TooManyStreams,
-  Unavailable,
-} from "../../../model/errors.ts";
-import { FAST_PATHS } from "../../../model/fast-paths.ts";
+import { BadRequest, MemoryExhausted, TooManyStreams, Unavailable } from "../../../model/errors.ts";
 import { FLUSHED_BYTES, NO_FLUSHED_CHUNKS } from "../../../model/flushed-chunks.ts";
 import { joinRecords } from "../../../model/records.ts";
 import { OUTLINE_BYTES } from "../../../model/stream-outlines.ts";
@@ -46,7 +39,6 @@ import type { Select, StreamSpans, StreamWindow } from "../../../ports/log-sourc
 import type { ServerCallContext } from "../../../ports/rpc.ts";
 import { decodeFragment, decodeMessage } from "../../../query/engine/plan/message.ts";
 import { planMetricScan } from "../../../query/engine/plan/physical.ts";
-import { allowsDirectRuns } from "../../../query/engine/scan/direct-runs.ts";
 import type {
   PartialResultCache,
   PartialResultRegion,
@@ -106,7 +98,7 @@ export async function* serveSnapshot(
   const memory = deps.memory?.createReservation() ?? unlimitedMemory();
   let admitted = NOT_COUNTED;
   let isUnlisted = false;
-  const { pass, minUnlisted, directRuns } = opening;
+  const { pass, minUnlisted } = opening;
   const admit = (streams: number) => {
     isUnlisted = minUnlisted > 0 && streams >= minUnlisted;
     if (isUnlisted) deps.admission.checkUnlisted(streams, pass);
@@ -129,7 +121,7 @@ export async function* serveSnapshot(
       memory,
     };
     const pacer = new Pacer(deps.clock, signal);
-    const listing = listCopies(deps.ingester, select, pacer, { admit, directRuns });
+    const listing = listCopies(deps.ingester, select, pacer, { admit });
     const copies = await listing.catch((error) => {
       const isBusy = error instanceof MemoryExhausted && deps.admission.hasSeveralOpen;
       throw isBusy ? new Unavailable(SNAPSHOTS_BUSY) : error;
@@ -276,25 +268,8 @@ class Snapshot {
     let { from, through, isBackward } = this.#scan.opening;
     if (start !== undefined && isBackward) through = start.time + 1n;
     else if (start !== undefined) from = start.time;
-    const lines = this.#getLines();
-    const page = await this.#readWithRuns((allowsRuns) => {
-      const read = (window: StreamWindow) =>
-        (allowsRuns && this.#copies.getIndexed(window.stream)) || this.#readSnapshot(window);
-      return lines.readPage(windows, read, { limit, maxBytes, from, through, cache });
-    });
-    return yield* sendPage(page);
-  }
-
-  /** Runs are no snapshot. If the text of one is needed and its chunk has changed, `read` is repeated. */
-  async #readWithRuns<T>(read: (allowsRuns: boolean) => Promise<T>): Promise<T> {
-    if (!this.#copies.hasIndexedCopies) return await read(false);
-    FAST_PATHS.directRuns.uses++;
-    try {
-      return await read(true);
-    } catch (error) {
-      if (!(error instanceof ReaderLost)) throw error;
-      return await read(false);
-    }
+    const page = { limit, maxBytes, from, through, cache };
+    return yield* sendPage(await this.#getLines().readPage(windows, this.#readSnapshot, page));
   }
 
   #getLines(): SnapshotLines {
@@ -319,7 +294,7 @@ class Snapshot {
       const chunks = this.#copies.getChunks(position).map(({ span, a, b, digests }) => ({
         minMs: nsToMsCeil(span.minTime),
         maxMs: nsToMsCeil(span.maxTime),
-        lineBytes: span.lineBytes,
+        lineBytes: span.lineBytes!,
         storedAs: span.storedAs,
         version: { a, b },
         digests: withDigests ? (digests ? encodeDigests(digests) : NO_DIGESTS) : undefined,
@@ -353,24 +328,17 @@ class Snapshot {
     return listed;
   };
 
-  /** Divides the outlined streams in a bitmap into those that are read by their runs, and windows. */
-  #listOutlined(bitmap: Int32Array, allowsRuns: boolean) {
+  /** Returns the windows of the outlined streams in a bitmap. */
+  #listOutlined(bitmap: Int32Array): StreamWindow[] {
     const { outlines } = this.#copies;
-    const indexed: StreamSpans[] = [];
     const windows: StreamWindow[] = [];
     for (let index = 0; bitmap.length > 0 && index < outlines.length; index++) {
       const position = outlines.position(index);
       if (!hasRow(bitmap, position)) continue;
-      const copy = allowsRuns ? this.#copies.getIndexed(position) : undefined;
-      if (copy !== undefined) {
-        indexed.push(copy);
-        continue;
-      }
-      // A later snapshot may have further lines, of which the querier has not ruled out stored copies.
       const minTime = startOfMs(outlines.minMs(index));
       windows.push({ stream: position, minTime, maxTime: msToNs(outlines.maxMs(index)) });
     }
-    return { indexed, windows };
+    return windows;
   }
 
   async *#aggregate(
@@ -386,19 +354,13 @@ class Snapshot {
     // Unlisted streams are aggregated apart from the others, and each part has its own cache entry.
     const part = [pass?.index, pass?.count, this.#aggregations++];
     const scope = JSON.stringify(["pushdown", select.tenant, shards, part]);
-    const aggregate = (allowsRuns: boolean) => {
-      const whole = this.#listOutlined(bitmap, allowsRuns);
-      return aggregateWindows(plan, windows.concat(whole.windows), {
-        ...this.#deps,
-        getStream: this.#readSnapshot,
-        indexed: whole.indexed,
-        cache: region && { region, scope },
-        signal: select.signal,
-        maxMemoryBytes: limits.forTenant(select.tenant).maxQueryMemoryBytes,
-      });
-    };
-    const mayUseRuns = bitmap.length > 0 && allowsDirectRuns(plan);
-    const result = await (mayUseRuns ? this.#readWithRuns(aggregate) : aggregate(false));
+    const result = await aggregateWindows(plan, windows.concat(this.#listOutlined(bitmap)), {
+      ...this.#deps,
+      getStream: this.#readSnapshot,
+      cache: region && { region, scope },
+      signal: select.signal,
+      maxMemoryBytes: limits.forTenant(select.tenant).maxQueryMemoryBytes,
+    });
     for (let offset = 0; offset < result.length; offset += MESSAGE_BYTES) {
       const end = offset + MESSAGE_BYTES;
       yield { result: result.subarray(offset, end), isLast: end >= result.length };

@@ -48,9 +48,11 @@ export function servePatternIngester(store: PatternStore, clock: Clock): RpcHand
   const streamCache = new StreamCache();
   const observer: Pusher = {
     push: (tenant, streams) => {
-      const logged = streams.map(({ labelText }) => streamCache.fromText(labelText));
-      const groups = streams.map(({ rows }) => ({ rows }));
-      return observeAcceptedRows(store.observe.bind(store), { tenant, logged, groups }, clock);
+      const accepted = streams.map(({ labelText, rows }) => ({
+        stream: streamCache.fromText(labelText),
+        rows,
+      }));
+      return observeAcceptedRows(store.observe.bind(store), tenant, accepted, clock);
     },
   };
   return {

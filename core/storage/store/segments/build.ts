@@ -79,7 +79,7 @@ export function startInlineBuild(
   };
 }
 
-export interface SourceChunk extends ChunkLocation, Pick<SegmentInput, "parsed" | "chunkOffset"> {
+export interface SourceChunk extends ChunkLocation, Pick<SegmentInput, "chunkOffset"> {
   readonly labels: Labels;
   /** A copy of the chunk without its object header, if there is one. The build consumes it. */
   readonly bytes?: Uint8Array | undefined;
@@ -235,9 +235,9 @@ async function readInput(
   context: BuildContext,
 ): Promise<ReadInput | undefined> {
   const { chunks, signal, onChunk } = context;
-  const { fingerprint, ref, bytes, chunkOffset, parsed } = source;
+  const { fingerprint, ref, bytes, chunkOffset } = source;
   if (bytes !== undefined)
-    return { fingerprint, ref, chunk: bytes, chunkOffset, parsed, isDisposable: true };
+    return { fingerprint, ref, chunk: bytes, chunkOffset, isDisposable: true };
   try {
     const object = await chunks.readRange(source, undefined, signal);
     if (object === undefined) throw new Corrupt("the chunk is missing");

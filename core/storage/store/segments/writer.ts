@@ -12,7 +12,6 @@ import {
 } from "../../../lib/concurrency/memory-budget.ts";
 import { waitAtMost } from "../../../lib/concurrency/timeout.ts";
 import { chunkInObject } from "../../chunk/object.ts";
-import { parsedLinesBytes } from "../../segment/line-parser.ts";
 import type { SegmentState, StoredChunk } from "../sink.ts";
 import { type BuildContext, type SourceChunk, type StartBuild, writeSegments } from "./build.ts";
 import { chunkId, type Partition, partitionDay, partitionPrefix } from "./keys.ts";
@@ -54,7 +53,7 @@ interface Batch extends Partition {
   readonly states: SegmentState[];
   /** The total size of the stored chunk objects. */
   bytes: number;
-  /** The size of the chunk copies and parsed lines that are held in memory. */
+  /** The size of the chunk copies that are held in memory. */
   bufferedBytes: number;
 }
 
@@ -98,7 +97,7 @@ export class SegmentWriter {
 
   /** Queues a stored chunk for indexing. Its bytes are copied, so the caller may reuse them. */
   async add(chunk: StoredChunk): Promise<void> {
-    const { tenant, fingerprint, ref, labels, object, parsed = [], segment } = chunk;
+    const { tenant, fingerprint, ref, labels, object, segment } = chunk;
     if (!this.#options.inBackground) {
       if (this.#pendingChunks >= MAX_PENDING_CHUNKS) await this.drain();
       else if (this.#buffer.usedBytes + object.length > BUFFER_BYTES) await this.#queue;
@@ -118,10 +117,10 @@ export class SegmentWriter {
     };
     const id = chunkId({ fingerprint, ref });
     if (batch.chunks.has(id)) return;
-    const size = parsed.reduce((sum, lines) => sum + parsedLinesBytes(lines), object.length);
+    const size = object.length;
     const fits = this.#buffer.usedBytes + size <= this.#maxBufferedBytes();
     const bytes = fits ? new Uint8Array(chunkInObject(object)) : undefined;
-    const content = bytes && { bytes, chunkOffset: object.length - bytes.length, parsed };
+    const content = bytes && { bytes, chunkOffset: object.length - bytes.length };
     const bufferedBytes = fits ? size : 0;
     this.#openBatches.set(prefix, batch);
     batch.chunks.set(id, { tenant, fingerprint, ref, labels, ...content });

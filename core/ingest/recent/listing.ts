@@ -1,0 +1,281 @@
+/**
+ * Gives a query the spans of planned chunks. All spans of a listing share one view, and the row groups
+ * of its indexes. The rows of spans that are opened together are read together.
+ */
+
+import { lowerBound } from "../../lib/bytes/lower-bound.ts";
+import { Pacer } from "../../lib/concurrency/pacer.ts";
+import { maxBigInt, minBigInt } from "../../model/bigints.ts";
+import type { ChunkRef } from "../../model/chunk-ref.ts";
+import { FAST_PATHS } from "../../model/fast-paths.ts";
+import { msToNs, nsToMsCeil, startOfMs } from "../../model/time.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type {
+  BlockHandle,
+  ChunkHistory,
+  IndexedGroup,
+  InMemoryBlock,
+  MemoryIndex,
+  MemorySelection,
+  MemorySpan,
+  Select,
+  SpanData,
+} from "../../ports/log-source.ts";
+import { createInMemoryHandle, MAX_SPARSE_FRACTION } from "../../storage/store/open-span.ts";
+import type { PlannedChunk } from "./planned-chunk.ts";
+import type { RecentLines } from "./recent-lines.ts";
+import type { RowBuffer } from "./row-buffer.ts";
+import { findFrames, type RowRequest, readRows, type ViewDeps } from "./rows-view.ts";
+
+/** The memory of a span with the scan's records of it, and of a span of selected rows. */
+const SPAN_BYTES = 450;
+const SELECTION_BYTES = 600;
+/** More selected chunks than this are never a narrow selection. */
+const MAX_NARROW_CHUNKS = 512;
+
+type SelectedStreams = readonly { readonly chunks: readonly PlannedChunk[] }[];
+
+interface PendingRequest {
+  readonly request: RowRequest;
+  readonly resolve: (blocks: InMemoryBlock[]) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Creates the spans of one query. It may be used across turns of the event loop. */
+export class SpanLister {
+  readonly #lines: RecentLines;
+  readonly #select: Select;
+  readonly #clock: Clock;
+  readonly usesIndex: boolean;
+  /** False if the query is of another time than all of the streams' rows. */
+  readonly mayHaveRows: boolean;
+  #listing: Listing | undefined;
+
+  /** `streams` are those that the query selects. */
+  constructor(lines: RecentLines, select: Select, streams: SelectedStreams, clock: Clock) {
+    this.#lines = lines;
+    this.#select = select;
+    this.#clock = clock;
+    const firstMs = nsToMsCeil(select.from);
+    const lastMs = nsToMsCeil(select.through);
+    const overlaps = (chunk: PlannedChunk) => chunk.lastMs >= firstMs && chunk.firstMs <= lastMs;
+    this.mayHaveRows = streams.some(({ chunks }) => chunks.some(overlaps));
+    this.usesIndex = !this.mayHaveRows || !isNarrow(lines, select, streams);
+  }
+
+  /** Returns undefined unless the chunk overlaps the query's time range. */
+  createSpan(chunk: PlannedChunk): MemorySpan | undefined {
+    const { from, through, memory } = this.#select;
+    if (chunk.maxTime < from || chunk.minTime >= through) return undefined;
+    memory?.reserve(SPAN_BYTES);
+    // The chunk's newest rows must be in the view.
+    if (this.#listing?.lastBuffer !== this.#lines.buffer)
+      this.#listing = new Listing(this.#lines, this.#select, this.usesIndex, this.#clock);
+    return new ChunkSpan(chunk, this.#listing);
+  }
+}
+
+class Listing {
+  readonly lastBuffer: RowBuffer;
+  readonly select: Select;
+  readonly groups: readonly IndexedGroup[];
+  readonly firstMs: number;
+  readonly lastMs: number;
+  readonly #clock: Clock;
+  readonly #lines: RecentLines;
+  readonly #view: ViewDeps;
+  /** The numbers of the parts and buffers that have no index, ascending. */
+  readonly #textParts: readonly number[];
+  #pending: PendingRequest[] = [];
+
+  constructor(lines: RecentLines, select: Select, usesIndex: boolean, clock: Clock) {
+    this.#lines = lines;
+    this.lastBuffer = lines.buffer;
+    const { tenant, signal } = select;
+    this.select = select;
+    this.firstMs = nsToMsCeil(select.from);
+    this.lastMs = nsToMsCeil(select.through - 1n);
+    this.#clock = clock;
+    this.#view = lines.openView(tenant, usesIndex, signal);
+    const { parts, buffers, indexed } = this.#view;
+    this.groups = [...indexed].flatMap(({ index }) => index!.groups.get(tenant) ?? []);
+    const unindexed = [...parts.filter((part) => !indexed.has(part)), ...buffers];
+    this.#textParts = unindexed.map(({ number }) => number);
+  }
+
+  /** Estimates which fraction of a chunk's rows the indexes lack. It is 0 only if they have all. */
+  estimateTextFraction({ firstPart, lastPart }: PlannedChunk, firstIndexedPart: number): number {
+    let count = Math.max(0, Math.min(firstIndexedPart, lastPart + 1) - firstPart);
+    const first = Math.max(firstPart, firstIndexedPart);
+    const parts = this.#textParts;
+    count += lowerBound(parts, lastPart + 1, 0, parts.length);
+    count -= lowerBound(parts, Math.min(first, lastPart + 1), 0, parts.length);
+    return count / (lastPart - firstPart + 1);
+  }
+
+  async open(request: RowRequest): Promise<BlockHandle[]> {
+    const blocks = await this.#read(request);
+    return blocks.map((block) => ({
+      ...createInMemoryHandle(block, this.select),
+      isDecoded: true,
+    }));
+  }
+
+  async getData(request: RowRequest): Promise<SpanData> {
+    return { kind: "held", blocks: await this.#read(request) };
+  }
+
+  #read(request: RowRequest): Promise<InMemoryBlock[]> {
+    return new Promise((resolve, reject) => {
+      if (this.#pending.push({ request, resolve, reject }) === 1) void this.#readPending();
+    });
+  }
+
+  async #readPending(): Promise<void> {
+    // The other requests of the same task or prefetch are made before this continues.
+    await undefined;
+    const batch = this.#pending;
+    this.#pending = [];
+    try {
+      await this.#lines.settle();
+      const pacer = new Pacer(this.#clock, this.select.signal);
+      const requests = batch.map(({ request }) => request);
+      const found = await readRows(this.#view, requests, pacer);
+      for (const [index, { resolve }] of batch.entries()) resolve(found[index]!);
+    } catch (error) {
+      for (const { reject } of batch) reject(error);
+    }
+  }
+}
+
+/** Whether the streams are in so few frames that their text is cheaper to read than the columns. */
+function isNarrow({ parts }: RecentLines, { tenant }: Select, streams: SelectedStreams): boolean {
+  if (streams.length > MAX_NARROW_CHUNKS || !FAST_PATHS.narrowSelections.isEnabled) return false;
+  const keys = Float64Array.from(streams.flatMap(({ chunks }) => chunks.map(({ key }) => key)));
+  keys.sort();
+  let selected = 0;
+  let all = 0;
+  for (const part of parts) {
+    const { firstFrame = 0, endFrame = 0 } = part.directory.tenants.get(tenant) ?? {};
+    all += endFrame - firstFrame;
+    findFrames(part, tenant, keys, () => selected++);
+  }
+  const { maxFrameFraction } = FAST_PATHS.narrowSelections.thresholds;
+  return selected < maxFrameFraction * all && FAST_PATHS.narrowSelections.take();
+}
+
+/**
+ * The rows of a chunk up to its newest at the time of the listing. It implements `MemoryIndex` itself
+ * to save an object, because one query may list 100,000 chunks.
+ */
+class ChunkSpan implements MemorySpan, MemoryIndex {
+  readonly minTime: bigint;
+  readonly maxTime: bigint;
+  readonly storedAs: ChunkRef | undefined;
+  readonly lineBytes: number;
+  readonly lateAppends: number;
+  readonly firstIndexedPart: number;
+  readonly #textFraction: number;
+  readonly #chunk: PlannedChunk;
+  readonly #listing: Listing;
+  #isSelectionReserved = false;
+
+  constructor(chunk: PlannedChunk, listing: Listing) {
+    chunk.history ??= { lateAppends: 0, maxLateMs: 0, storedAs: chunk.storedAs };
+    this.minTime = chunk.minTime;
+    this.maxTime = chunk.maxTime;
+    this.storedAs = chunk.storedAs;
+    this.lineBytes = chunk.bytes;
+    this.lateAppends = chunk.history.lateAppends;
+    this.firstIndexedPart = chunk.firstIndexedPart;
+    this.#textFraction = listing.estimateTextFraction(chunk, chunk.firstIndexedPart);
+    this.#chunk = chunk;
+    this.#listing = listing;
+  }
+
+  // These are getters, so that they take no room in each span, and a copy does not keep them.
+  get kind(): "memory" {
+    return "memory";
+  }
+
+  get bytes(): number {
+    return this.#chunk.estimateBytes(this.#listing.firstMs, this.#listing.lastMs);
+  }
+
+  get history(): ChunkHistory {
+    return this.#chunk.history!;
+  }
+
+  get indexed(): MemoryIndex {
+    return this;
+  }
+
+  get groups(): readonly IndexedGroup[] {
+    return this.#listing.groups;
+  }
+
+  get key(): number {
+    return this.#chunk.key;
+  }
+
+  open(): Promise<BlockHandle[]> {
+    return this.#listing.open(this.#requestAll());
+  }
+
+  data(): Promise<SpanData> {
+    return this.#listing.getData(this.#requestAll());
+  }
+
+  select({ runs, bounds, textRange, textGroups }: MemorySelection): MemorySpan | undefined {
+    const chunk = this.#chunk;
+    const listing = this.#listing;
+    const hasText = textRange !== undefined && (this.#textFraction > 0 || textGroups !== undefined);
+    const text = hasText ? this.#clip(textRange, textGroups) : undefined;
+    if (runs.length === 0 && text === undefined) return undefined;
+    if (!this.#isSelectionReserved) listing.select.memory?.reserve(SELECTION_BYTES);
+    this.#isSelectionReserved = true;
+    let selectedRows = 0;
+    for (const { run, rows } of runs) selectedRows += rows === "all" ? run.rows : rows.length;
+    let lineBytes = Math.ceil((chunk.bytes * selectedRows) / chunk.rows);
+    let { minTime, maxTime } = this;
+    if (bounds !== undefined) {
+      minTime = maxBigInt(minTime, startOfMs(bounds.firstMs));
+      maxTime = minBigInt(maxTime, msToNs(bounds.lastMs));
+    }
+    if (text !== undefined) {
+      const rangeBytes = chunk.estimateBytes(nsToMsCeil(text.minTime), nsToMsCeil(text.maxTime));
+      lineBytes += Math.min(rangeBytes, Math.ceil(this.#textFraction * chunk.bytes));
+      minTime = runs.length === 0 ? text.minTime : minBigInt(minTime, text.minTime);
+      maxTime = runs.length === 0 ? text.maxTime : maxBigInt(maxTime, text.maxTime);
+    }
+    const request = { chunk, text, selected: runs, expectedBytes: lineBytes };
+    return {
+      kind: "memory",
+      minTime,
+      maxTime,
+      bytes: lineBytes,
+      lineBytes,
+      isSparse: lineBytes <= MAX_SPARSE_FRACTION * chunk.bytes && text === undefined,
+      open: () => listing.open(request),
+      data: () => listing.getData(request),
+    };
+  }
+
+  #requestAll(): RowRequest {
+    const { from, through } = this.#listing.select;
+    const minTime = maxBigInt(this.minTime, from);
+    const maxTime = minBigInt(this.maxTime, through - 1n);
+    const text = { minTime, maxTime, firstIndexedPart: Number.POSITIVE_INFINITY };
+    return { chunk: this.#chunk, text, expectedBytes: this.bytes };
+  }
+
+  #clip(
+    { low, high }: NonNullable<MemorySelection["textRange"]>,
+    groups: MemorySelection["textGroups"],
+  ): RowRequest["text"] {
+    const minTime = maxBigInt(this.minTime, low);
+    const maxTime = minBigInt(this.maxTime, high);
+    const { firstIndexedPart } = this;
+    return minTime <= maxTime ? { minTime, maxTime, firstIndexedPart, groups } : undefined;
+  }
+}

@@ -1,0 +1,235 @@
+/**
+ * Gives the parts their indexes, in the background. An index is optional: it is not synced, it is built
+ * again after a start, and a query reads the text of whatever it lacks.
+ */
+
+import { type CacheRegion, MemoryCache } from "../../lib/cache/cache.ts";
+import type { MemoryHolder, MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
+import { Pacer } from "../../lib/concurrency/pacer.ts";
+import { Corrupt } from "../../model/errors.ts";
+import { getOrInsert } from "../../model/maps.ts";
+import { newScanStats } from "../../model/stats.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import type { Codecs } from "../../ports/codecs.ts";
+import type { IndexedGroup } from "../../ports/log-source.ts";
+import type { WalDisk } from "../../ports/wal-disk.ts";
+import { type ReadRange, readShares } from "../../storage/part/directory.ts";
+import {
+  type BuiltPartIndex,
+  buildPartIndex,
+  decodeRunTable,
+  type OffloadIndexing,
+} from "../../storage/part/part-index.ts";
+import { decodeSection } from "../../storage/part/section.ts";
+import { openSegment } from "../../storage/segment/reader.ts";
+import { MAX_SPAN_MS } from "../../storage/segment/timestamps.ts";
+import { type Part, type PartIndex, readFileRange } from "./part.ts";
+import { INDEX_SUFFIX } from "./part-keeper.ts";
+import type { PlannedChunk } from "./planned-chunk.ts";
+import type { RecentLines, RecentLinesDeps } from "./recent-lines.ts";
+
+export const INDEX_PERIOD_MS = 1000;
+/** A tenant counts as queried for this long. Its parts are then indexed at once. */
+const QUERIED_FOR_MS = 5 * 60_000;
+/** Other parts wait, because in a bulk load they are stored within seconds. */
+const UNQUERIED_DELAY_MS = 5000;
+/** After memory or the disk ran short, nothing is built for this long. */
+const BACKOFF_MS = 30_000;
+const MAX_CACHE_BYTES = 128 << 20;
+const CACHE_FRACTION = 1 / 2;
+
+export interface PartIndexerDeps extends Omit<RecentLinesDeps, "holder"> {
+  readonly memory: MemoryHolder;
+  readonly codecs: Codecs;
+  readonly offloadIndexing?: OffloadIndexing | undefined;
+  /** Whether this replica answers the queries for the chunk's stream. */
+  readonly isWanted: (chunk: PlannedChunk) => boolean;
+}
+
+export class PartIndexer {
+  readonly #lines: RecentLines;
+  readonly #deps: PartIndexerDeps;
+  readonly #memory: MemoryReservation;
+  readonly #cache: CacheRegion<unknown>;
+  readonly #queriedMs = new Map<string, number>();
+  /** When each part was first seen. Infinity marks one that gets no index. */
+  readonly #seenMs = new WeakMap<Part, number>();
+  #pausedUntilMs = Number.NEGATIVE_INFINITY;
+  #builds = 0;
+  #isStopped = false;
+  #updating: Promise<void> | undefined;
+
+  constructor(lines: RecentLines, deps: PartIndexerDeps) {
+    const { memory, cache = new MemoryCache() } = deps;
+    this.#lines = lines;
+    this.#deps = deps;
+    this.#memory = memory.createReservation();
+    const maxBytes = Math.min(MAX_CACHE_BYTES, CACHE_FRACTION * memory.maxBytes);
+    this.#cache = cache.region("live_segments", { maxBytes });
+    memory.onReclaim(() => this.#drop(({ fileBytes }) => fileBytes === 0));
+  }
+
+  noteQuery(tenant: Tenant): void {
+    this.#queriedMs.set(tenant, this.#deps.clock.ticksMs());
+  }
+
+  /** Indexes the parts that are due, newest first. It never rejects, and callers share one run. */
+  update(): Promise<void> {
+    this.#updating ??= this.#update().finally(() => {
+      this.#updating = undefined;
+    });
+    return this.#updating;
+  }
+
+  countWaiting(): number {
+    const isWaiting = (part: Part) => !part.index && this.#seenMs.get(part) !== Infinity;
+    return this.#lines.parts.filter(isWaiting).length;
+  }
+
+  /** Resolves when nothing is written any more. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#updating;
+  }
+
+  /** Gives up the indexes, because the disk is nearly full. */
+  async leaveDisk(disk: WalDisk): Promise<void> {
+    const parts = this.#lines.parts.filter(({ index }) => index?.fileBytes);
+    this.#drop(({ fileBytes }) => fileBytes > 0);
+    for (const { path } of parts) await disk.remove(path + INDEX_SUFFIX);
+  }
+
+  #drop(isDropped: (index: PartIndex) => boolean): void {
+    for (const part of this.#lines.parts)
+      if (part.index !== undefined && isDropped(part.index)) part.index = undefined;
+    this.#pausedUntilMs = this.#deps.clock.ticksMs() + BACKOFF_MS;
+    this.#report();
+  }
+
+  async #update(): Promise<void> {
+    const { clock, logger } = this.#deps;
+    for (let part = this.#findDue(); part !== undefined; part = this.#findDue()) {
+      try {
+        part.index = await this.#build(part);
+        if (part.lostFrames.size > 0) part.index = undefined;
+        if (part.index === undefined) this.#seenMs.set(part, Number.POSITIVE_INFINITY);
+      } catch (err) {
+        // A query or the sweep reports the damage of a part.
+        if (err instanceof Corrupt) this.#seenMs.set(part, Number.POSITIVE_INFINITY);
+        else this.#pausedUntilMs = clock.ticksMs() + BACKOFF_MS;
+        if (this.#lines.parts.includes(part))
+          logger.log("warn", "failed to index recent lines", { file: part.path, err });
+      }
+      this.#report();
+    }
+    this.#report();
+  }
+
+  #findDue(): Part | undefined {
+    const nowMs = this.#deps.clock.ticksMs();
+    if (this.#isStopped || nowMs < this.#pausedUntilMs) return undefined;
+    for (const [tenant, queriedMs] of this.#queriedMs)
+      if (nowMs - queriedMs > QUERIED_FOR_MS) this.#queriedMs.delete(tenant);
+    const waiting = this.#lines.parts.filter(({ index }) => index === undefined);
+    for (const part of waiting) if (!this.#seenMs.has(part)) this.#seenMs.set(part, nowMs);
+    return waiting.findLast((part) => {
+      const isQueried = [...part.directory.tenants.keys()].some((id) => this.#queriedMs.has(id));
+      return nowMs - this.#seenMs.get(part)! >= (isQueried ? 0 : UNQUERIED_DELAY_MS);
+    });
+  }
+
+  /** Returns undefined if the part has no rows that are worth an index. */
+  async #build(part: Part): Promise<PartIndex | undefined> {
+    const { offloadIndexing, codecs, clock } = this.#deps;
+    const { directory } = part;
+    const keys = await this.#selectChunks(part);
+    if (keys.length === 0) return undefined;
+    const bytes = await part.read({ start: 0, end: directory.frames.offsets.at(-1)! });
+    const task = { kind: "part", bytes, directory, keys } as const;
+    const pacer = new Pacer(clock, undefined, "flush");
+    const built = await (offloadIndexing?.(task) ??
+      buildPartIndex(task, codecs, () => pacer.step()));
+    const { content } = part;
+    if (content instanceof Uint8Array) {
+      const size = built.segment.length + built.tables.length;
+      if (!this.#memory.tryReserveOptional(size)) throw new Error("memory is short");
+      return await this.#open(part, built, undefined);
+    }
+    const path = part.path + INDEX_SUFFIX;
+    await content.remove(path);
+    const file = await content.append(path, { isScratch: true });
+    try {
+      await file.write(built.segment);
+      await file.write(built.tables);
+    } finally {
+      await file.close();
+    }
+    // The part's files may have been removed meanwhile, and this one may have deleted text.
+    if (!this.#lines.parts.includes(part)) return void (await content.remove(path));
+    return await this.#open(part, built, content);
+  }
+
+  /** Returns the keys of the chunks to index. The others note that the part's index lacks them. */
+  async #selectChunks(part: Part): Promise<Float64Array> {
+    const { frames, tenants } = part.directory;
+    const oldestMs = frames.lastMs.reduce((a, b) => Math.max(a, b)) - MAX_SPAN_MS / 2;
+    const keys: number[] = [];
+    for (const { shares } of tenants.values()) {
+      for (const { key } of readShares(decodeSection(await part.read(shares)))) {
+        const chunk = this.#lines.chunks.get(key);
+        if (chunk === undefined) continue;
+        if (chunk.firstMs >= oldestMs && this.#deps.isWanted(chunk)) keys.push(key);
+        else chunk.firstIndexedPart = Math.max(chunk.firstIndexedPart, part.number + 1);
+      }
+    }
+    return Float64Array.from(keys);
+  }
+
+  async #open(part: Part, built: BuiltPartIndex, disk: WalDisk | undefined): Promise<PartIndex> {
+    const size = built.segment.length;
+    const totalBytes = size + built.tables.length;
+    const read = disk ? createFileReader(disk, part.path + INDEX_SUFFIX) : createReader(built);
+    const onDamage = () => {
+      if (part.index?.groups === groups) part.index = undefined;
+    };
+    const source = { id: `part ${this.#builds++}`, size, footerSize: built.footerSize, read };
+    const options = { codecs: this.#deps.codecs, cache: this.#cache, onDamage };
+    const segment = await openSegment({ ...source, ...options }, { stats: newScanStats() });
+    const groups = new Map<string, IndexedGroup[]>();
+    for (const [number, { tenant, table, runCount, ...bounds }] of built.groups.entries()) {
+      const load = async () => {
+        const stored = await read(size + table.start, table.end - table.start);
+        return { value: decodeRunTable(stored, runCount), bytes: 16 * runCount };
+      };
+      getOrInsert(groups, tenant, () => []).push({
+        ...bounds,
+        part: part.number,
+        group: segment.groups[number]!,
+        listRuns: (access) => segment.sections.loadCached(`runs ${number}`, access, load),
+      });
+    }
+    const memoryBytes = segment.memoryBytes + (disk ? 0 : totalBytes);
+    return { groups, memoryBytes, fileBytes: disk ? totalBytes : 0 };
+  }
+
+  #report(): void {
+    const { meter } = this.#deps;
+    const indexes = this.#lines.parts.flatMap(({ index }) => index ?? []);
+    const groups = indexes.flatMap((index) => [...index.groups.values()].flat());
+    const lines = groups.reduce((sum, { group }) => sum + group.rows, 0);
+    this.#memory.resize(indexes.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0));
+    meter.gauge("lokits_live_segments", indexes.length);
+    meter.gauge("lokits_live_segment_lines", lines);
+  }
+}
+
+function createFileReader(disk: WalDisk, path: string): ReadRange {
+  return (start, size) => readFileRange(disk, path, { start, end: start + size });
+}
+
+function createReader({ segment, tables }: BuiltPartIndex): ReadRange {
+  return async (offset, size) =>
+    offset < segment.length
+      ? segment.subarray(offset, offset + size)
+      : tables.subarray(offset - segment.length, offset - segment.length + size);
+}

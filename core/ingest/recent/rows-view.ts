@@ -1,0 +1,227 @@
+/**
+ * Reads one tenant's rows from the parts and buffers that existed when the view was opened. A frame
+ * has rows of many chunks, so requests are served together: each frame is decoded once for all of them.
+ */
+
+import { lowerBound } from "../../lib/bytes/lower-bound.ts";
+import type { CacheRegion } from "../../lib/cache/cache.ts";
+import type { Pacer } from "../../lib/concurrency/pacer.ts";
+import { Corrupt } from "../../model/errors.ts";
+import { getOrInsert } from "../../model/maps.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import { nsToMsCeil } from "../../model/time.ts";
+import type { IndexedGroup, InMemoryBlock, SelectedRun } from "../../ports/log-source.ts";
+import { createScratchAllocator, decodeSection } from "../../storage/part/section.ts";
+import { RunCursor } from "../../storage/wal/runs.ts";
+import type { Part } from "./part.ts";
+import type { PlannedChunk } from "./planned-chunk.ts";
+import type { RowBuffer } from "./row-buffer.ts";
+import { RowCollector } from "./row-collector.ts";
+
+/** Adjacent frames are read together up to this size, below which a disk may read without a thread. */
+const MAX_READ_BYTES = 256 << 10;
+/** A frame's address is its part's number times this, plus its own number. */
+const FRAMES_PER_PART = 2 ** 20;
+
+export interface RowRequest {
+  readonly chunk: PlannedChunk;
+  /** Asks for the rows in this inclusive range that the index lacks. */
+  readonly text?: TextRange | undefined;
+  /** Asks for rows of indexed runs. */
+  readonly selected?: readonly SelectedRun[] | undefined;
+  readonly expectedBytes: number;
+}
+
+export interface TextRange {
+  readonly minTime: bigint;
+  readonly maxTime: bigint;
+  /** Earlier parts are read even if they have an index. Infinity asks for all rows. */
+  readonly firstIndexedPart: number;
+  /** So are the frames of these groups. */
+  readonly groups?: readonly IndexedGroup[] | undefined;
+}
+
+export interface ViewDeps {
+  readonly tenant: Tenant;
+  readonly parts: readonly Part[];
+  readonly buffers: readonly RowBuffer[];
+  /** The parts whose index the reader of the view uses. */
+  readonly indexed: ReadonlySet<Part>;
+  readonly frameCache: CacheRegion<Uint8Array> | undefined;
+  /** The read goes on without the frame once this resolves. */
+  readonly onDamage: (part: Part, frame: number, error: Corrupt) => Promise<void>;
+}
+
+interface Reading extends RowRequest {
+  readonly collector: RowCollector;
+  /** The selected rows by the address of their frame. */
+  readonly rowsByFrame: Map<number, SelectedRun["rows"]> | undefined;
+}
+
+export async function readRows(
+  view: ViewDeps,
+  requests: readonly RowRequest[],
+  pacer: Pacer,
+): Promise<InMemoryBlock[][]> {
+  const batch = new BatchReader(view, requests, pacer);
+  for (const part of view.parts) await batch.readPart(part);
+  for (const buffer of view.buffers) batch.readBuffer(buffer);
+  return batch.readings.map(({ collector }) => collector.finish());
+}
+
+/** Asks for all rows of a chunk in a time range, by default its whole one. */
+export function requestAll(
+  chunk: PlannedChunk,
+  { minTime, maxTime }: Pick<TextRange, "minTime" | "maxTime"> = chunk,
+): RowRequest {
+  const expectedBytes = chunk.estimateBytes(nsToMsCeil(minTime), nsToMsCeil(maxTime));
+  return { chunk, text: { minTime, maxTime, firstIndexedPart: Infinity }, expectedBytes };
+}
+
+/** Calls `visit` with each frame of a tenant that may have one of the ascending keys. */
+export function findFrames(
+  { directory: { frames, tenants } }: Part,
+  tenant: Tenant,
+  keys: Float64Array,
+  visit: (frame: number) => void,
+): void {
+  const { firstFrame = 0, endFrame = 0 } = tenants.get(tenant) ?? {};
+  for (let frame = firstFrame, position = 0; position < keys.length; ) {
+    frame = lowerBound(frames.lastKeys, keys[position]!, frame, endFrame);
+    if (frame === endFrame) return;
+    position = lowerBound(keys, frames.firstKeys[frame]!, position, keys.length);
+    if (keys[position]! <= frames.lastKeys[frame]!) visit(frame++);
+  }
+}
+
+const allocateScratch = createScratchAllocator();
+
+class BatchReader {
+  readonly readings: Reading[];
+  readonly #view: ViewDeps;
+  readonly #pacer: Pacer;
+  readonly #byKey = new Map<number, Reading[]>();
+  readonly #selectedFrames = new Map<number, Set<number>>();
+  /** The requests for text, by key, and the union of their times and parts. */
+  readonly #textReadings: Reading[];
+  readonly #textKeys: Float64Array;
+  #firstMs = Number.POSITIVE_INFINITY;
+  #lastMs = Number.NEGATIVE_INFINITY;
+  #firstPart = Number.POSITIVE_INFINITY;
+  #lastPart = Number.NEGATIVE_INFINITY;
+  #firstIndexedPart = 0;
+
+  constructor(view: ViewDeps, requests: readonly RowRequest[], pacer: Pacer) {
+    this.#view = view;
+    this.#pacer = pacer;
+    this.readings = requests.map((request) => this.#begin(request));
+    this.#textReadings = this.readings.filter(({ text }) => text !== undefined);
+    this.#textKeys = Float64Array.from(this.#textReadings, ({ chunk }) => chunk.key).sort();
+  }
+
+  #begin({ chunk, text, selected, expectedBytes }: RowRequest): Reading {
+    const rowsByFrame = selected && new Map<number, SelectedRun["rows"]>();
+    for (const { run, rows } of selected ?? []) {
+      rowsByFrame!.set(FRAMES_PER_PART * run.part + run.frame, rows);
+      getOrInsert(this.#selectedFrames, run.part, () => new Set()).add(run.frame);
+    }
+    if (text !== undefined) {
+      this.#firstMs = Math.min(this.#firstMs, nsToMsCeil(text.minTime));
+      this.#lastMs = Math.max(this.#lastMs, nsToMsCeil(text.maxTime));
+      this.#firstPart = Math.min(this.#firstPart, chunk.firstPart);
+      this.#lastPart = Math.max(this.#lastPart, chunk.lastPart);
+      this.#firstIndexedPart = Math.max(this.#firstIndexedPart, text.firstIndexedPart);
+      for (const { part } of text.groups ?? [])
+        this.#firstIndexedPart = Math.max(this.#firstIndexedPart, part + 1);
+    }
+    // The encoded rows also have timestamps and the names of their metadata.
+    const collector = new RowCollector(256 + Math.ceil(1.25 * expectedBytes));
+    const reading = { chunk, text, expectedBytes, collector, rowsByFrame };
+    getOrInsert(this.#byKey, chunk.key, () => []).push(reading);
+    return reading;
+  }
+
+  async readPart(part: Part): Promise<void> {
+    const { frameCache } = this.#view;
+    const { offsets } = part.directory.frames;
+    const frames = this.#listFrames(part);
+    let stored: Uint8Array | undefined;
+    let storedStart = 0;
+    for (const [index, frame] of frames.entries()) {
+      const name = `${part.path} ${frame}`;
+      let plain = frameCache?.get(name);
+      try {
+        if (plain === undefined) {
+          if (stored === undefined || offsets[frame + 1]! > storedStart + stored.length) {
+            storedStart = offsets[frame]!;
+            const end = offsets[findLastOfRead(frames, index, offsets) + 1]!;
+            stored = await part.read({ start: storedStart, end });
+          }
+          const start = offsets[frame]! - storedStart;
+          const section = stored.subarray(start, offsets[frame + 1]! - storedStart);
+          plain = decodeSection(section, frameCache ? undefined : allocateScratch);
+          frameCache?.set(name, plain, plain.length);
+        }
+      } catch (error) {
+        if (!(error instanceof Corrupt)) throw error;
+        await this.#view.onDamage(part, frame, error);
+        continue;
+      }
+      this.#readFrame(part, frame, plain);
+      const pause = this.#pacer.step();
+      if (pause !== undefined) await pause;
+    }
+  }
+
+  readBuffer(buffer: RowBuffer): void {
+    const run = new RunCursor(buffer.out.view());
+    for (const { chunk, text, collector } of this.#textReadings)
+      for (const offset of buffer.runs.get(chunk) ?? [])
+        collector.addRange(run.moveTo(offset), text!.minTime, text!.maxTime);
+  }
+
+  /** Returns the frames to read, ascending. */
+  #listFrames(part: Part): number[] {
+    const { number, directory, lostFrames } = part;
+    const { tenant, indexed } = this.#view;
+    const wanted = this.#selectedFrames.get(number) ?? new Set<number>();
+    const hasText = !indexed.has(part) || number < this.#firstIndexedPart;
+    if (hasText && number >= this.#firstPart && number <= this.#lastPart) {
+      const { firstMs, lastMs } = directory.frames;
+      findFrames(part, tenant, this.#textKeys, (frame) => {
+        if (lastMs[frame]! >= this.#firstMs && firstMs[frame]! <= this.#lastMs) wanted.add(frame);
+      });
+    }
+    return [...wanted].filter((frame) => !lostFrames.has(frame)).sort((a, b) => a - b);
+  }
+
+  #readFrame(part: Part, frame: number, plain: Uint8Array): void {
+    const isIndexed = this.#view.indexed.has(part);
+    const address = FRAMES_PER_PART * part.number + frame;
+    for (const run = new RunCursor(plain); run.next(); ) {
+      const readings = this.#byKey.get(run.key);
+      if (readings === undefined) continue;
+      for (const { text, rowsByFrame, collector } of readings) {
+        const selected = rowsByFrame?.get(address);
+        if (selected !== undefined) collector.addSelected(run.rewind(), selected);
+        else if (text !== undefined && (!isIndexed || countsAsText(text, part, frame)))
+          collector.addRange(run.rewind(), text.minTime, text.maxTime);
+      }
+    }
+  }
+}
+
+function countsAsText({ firstIndexedPart, groups }: TextRange, { number }: Part, frame: number) {
+  const hasFrame = ({ part, firstFrame, lastFrame }: IndexedGroup) =>
+    part === number && frame >= firstFrame && frame <= lastFrame;
+  return number < firstIndexedPart || groups?.some(hasFrame) === true;
+}
+
+/** Returns the last of the frames that are read together with the one at `first`. */
+function findLastOfRead(frames: readonly number[], first: number, offsets: readonly number[]) {
+  const maxEnd = offsets[frames[first]!]! + MAX_READ_BYTES;
+  let last = first;
+  while (frames[last + 1] === frames[last]! + 1 && offsets[frames[last + 1]! + 1]! <= maxEnd)
+    last++;
+  return frames[last]!;
+}
