@@ -157,7 +157,9 @@ async function holdInMemory(entries: readonly Entry[], isIndexed: boolean): Prom
   const ingester = new Ingester({ ...deps, indexMemory });
   await push([ingester], entries);
   await deps.clock.advance(61_000);
-  if (isIndexed) await ingester.liveIndex!.update();
+  await ingester.seal();
+  for (const tenant of ingester.tenants()) ingester.indexer?.noteQuery(tenant);
+  await ingester.indexer?.update();
   return new IngesterSource(ingester);
 }
 

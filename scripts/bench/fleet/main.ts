@@ -95,8 +95,7 @@ production: the small pushes of 50 nodes, a dashboard, a kill and a flush
   --speed N        load them N times as fast as real time; default: 3
   --batch N        seconds of lines in each push while loading; default: 1
   --limit MIB      the memory limit, at which the server is killed
-  --kill-after N   also kill an ingester during the load, when its WAL is next
-                   at its fullest after minute N; not VictoriaLogs
+  --kill-after N   also kill an ingester in minute N of the load; not VictoriaLogs
   --roles          the reference roles under their limits; not VictoriaLogs`;
 
 const PEER_MODULE = "github.com/VictoriaMetrics/VictoriaLogs/app/victoria-logs@v1.52.2";

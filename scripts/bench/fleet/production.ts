@@ -19,7 +19,6 @@ import { ALL_STREAMS, drawQueries, moveToWindow, type Query } from "./queries.ts
 import type { Column, QueryMeasurement, Rows } from "./report.ts";
 import { SlowS3 } from "./slow-s3.ts";
 import { type Server, type Subject, startTopology } from "./subjects.ts";
-import { isNearlyFullest, measureWal } from "./wal-sizes.ts";
 import { DRAWS, Workload } from "./workload.ts";
 
 const SAMPLE_LINES = 120_000;
@@ -45,7 +44,7 @@ export interface ProductionOptions extends Omit<FleetSize, "podSeconds"> {
   readonly speed: number;
   /** The seconds of lines in a push while they are loaded. Longer batches load much faster. */
   readonly batchSeconds: number;
-  /** From this minute of the load on, an ingester is killed once, when its WAL is at its fullest. */
+  /** The minute of the load at which an ingester is killed. */
   readonly killAfterMinutes: number | undefined;
   /** The memory limit of a single process. */
   readonly limitMib: number | undefined;
@@ -175,7 +174,6 @@ class ProductionRun {
   async #killIngester(title: string): Promise<void> {
     this.#report("killing and restarting");
     const { restart, processes } = this.#server;
-    this.rows[`${title}: MB to replay`] = measureWal(this.#walFolder).replayBytes / MIB;
     const restarted = await this.#time(() => restart!(processes.has("all") ? "all" : "ingester-0"));
     this.rows[`${title}, s`] = restarted.ms / 1000;
   }
@@ -245,13 +243,7 @@ class ProductionRun {
     const pushWhile = (goesOn: () => boolean) =>
       this.#time(() => this.#pushUnderRule(() => isBefore(minutes) && goesOn()));
     if (killAfterMinutes === undefined || !this.#canKill) return await pushWhile(() => true);
-    const first = await pushWhile(
-      () => isBefore(killAfterMinutes) || !isNearlyFullest(measureWal(this.#walFolder)),
-    );
-    if (!isBefore(minutes)) {
-      this.problems.push("the load ended before a checkpoint was seen; lower --kill-after");
-      return first;
-    }
+    const first = await pushWhile(() => isBefore(killAfterMinutes));
     await this.#killIngester("restart during the load");
     const rest = await pushWhile(() => true);
     for (const [member, ms] of first.cpuMs) rest.cpuMs.set(member, ms + rest.cpuMs.get(member)!);
