@@ -15,6 +15,7 @@ import { type CompiledMatcher, compileMatcher, matchesAll } from "../../core/lib
 import { pluralize } from "../../core/lib/text/pluralize.ts";
 import { NOOP_METER } from "../../core/ports/meter.ts";
 import { type DiskIdentity, IdentityFile } from "../../core/storage/wal/identity-file.ts";
+import { FORMAT_GUARD } from "../../core/storage/wal/layout.ts";
 import type { Damage } from "../../core/storage/wal/segment-reader.ts";
 import { stderrLogger } from "../platform/logger.ts";
 import { runtime } from "../platform/runtime.ts";
@@ -97,7 +98,10 @@ async function walReplay(rawArgs: readonly string[]): Promise<number> {
       onDamage,
       expected,
     });
-    return damages.length > 0 ? 1 : 0;
+    if (tenant === undefined && names.includes(FORMAT_GUARD))
+      console.error(`to start Loki or lokits before 0.7.0 there, move ${dir} away or empty it`);
+    // A crash leaves a torn tail, whose lines were never acknowledged.
+    return damages.some(({ kind }) => kind !== "torn") ? 1 : 0;
   };
   if (store !== undefined && !verify) return await storeIn(store);
   const output = new Output();
@@ -123,7 +127,6 @@ async function walReplay(rawArgs: readonly string[]): Promise<number> {
     `${pluralize(count, "line")} in ${pluralize(report.records, "record")} of ${report.segments} segments, ${report.bytes} bytes; ` +
       `${report.corrupt} damaged records, ${report.torn} torn tails, ${report.holes} holes`,
   );
-  // A crash leaves a torn tail, whose lines were never acknowledged.
   if (store === undefined) return damages.some(({ kind }) => verify || kind !== "torn") ? 1 : 0;
   // With both --verify and --store, the pass above only checked the WAL. A second pass stores it.
   if (damages.length === 0) return await storeIn(store);

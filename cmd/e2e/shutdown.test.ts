@@ -1,9 +1,10 @@
 /** Tests graceful shutdown: readiness, open tails, logging and durability. */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { readdir, rm, writeFile } from "node:fs/promises";
+import { appendFile, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
+import { FORMAT_GUARD, parseSegmentNames } from "../../core/storage/wal/layout.ts";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
 
 const nowNs = () => BigInt(Date.now()) * 1_000_000n;
@@ -48,7 +49,7 @@ test("a stop leaves the lines in the WAL if the store is in memory", async () =>
   });
 });
 
-test("a server that has stopped leaves no spill files, which no delete request could reach", async () => {
+test("a server that has stopped leaves no parts, which no delete request could reach, and no guard", async () => {
   await inFolder(async (cwd) => {
     const wal = join(cwd, "lokits-data/wal");
     const startNs = nowNs();
@@ -56,19 +57,44 @@ test("a server that has stopped leaves no spill files, which no delete request c
       startNs - BigInt(index),
       randomBytes(500).toString("hex"),
     ]);
-    const first = await startServer([], { cwd });
+    const listParts = () => readdir(join(wal, "parts")).catch(() => []);
+    const first = await startServer(["-ingester.checkpoint-duration=100ms"], { cwd });
     await pushLines(first.url, { app: "a" }, lines);
+    while ((await listParts()).length === 0) await Bun.sleep(20);
     await first.stop("SIGKILL");
+    assert.ok((await readdir(wal)).includes(FORMAT_GUARD));
 
-    const second = await startServer(["-ingester.wal-replay-memory-ceiling=100KB"], { cwd });
-    assert.notDeepEqual(await readdir(join(wal, "spill")), []);
+    const second = await startServer([], { cwd });
     assert.equal(await second.stop(), 0);
-    assert.ok(!(await readdir(wal)).includes("spill"));
+    assert.deepEqual(await listParts(), []);
+    assert.ok(!(await readdir(wal)).includes(FORMAT_GUARD));
 
     const third = await startServer([], { cwd });
     const query = ["query", '{app="a"}', "--addr", third.url, "--limit", "5000", "-o", "raw"];
     assert.equal((await lokits(query)).stdout, lines.map(([, line]) => `${line}\n`).join(""));
     assert.equal(await third.stop(), 0);
+  });
+});
+
+test("after a kill, wal-replay stores parts and log despite a torn tail, and names the next step", async () => {
+  await inFolder(async (cwd) => {
+    const wal = join(cwd, "lokits-data/wal");
+    const first = await startServer(["-ingester.checkpoint-duration=100ms"], { cwd });
+    await pushLines(first.url, { app: "a" }, [[nowNs(), "in a part"]]);
+    while ((await readdir(wal)).includes("00000000")) await Bun.sleep(20);
+    await first.stop("SIGKILL");
+    const second = await startServer([], { cwd });
+    await pushLines(second.url, { app: "a" }, [[nowNs(), "in the log"]]);
+    await second.stop("SIGKILL");
+    const segment = parseSegmentNames(await readdir(wal)).at(-1)!.name;
+    await appendFile(join(wal, segment), Uint8Array.of(1, 0, 100, 1, 2, 3, 4, 64));
+
+    const stored = await lokits(["wal-replay", wal, "--store", "lokits-data"], { cwd });
+    assert.equal(stored.code, 0, stored.stderr);
+    assert.match(stored.stderr, /torn.*\n2 lines stored.*\nto start Loki .* away or empty it/);
+    await rm(wal, { recursive: true });
+    const query = ["query", '{app="a"}', "--store", "lokits-data/chunks", "-o", "raw"];
+    assert.equal((await lokits(query, { cwd })).stdout, "in the log\nin a part\n");
   });
 });
 

@@ -18,18 +18,18 @@ const ANY_PORT = "-server.http-listen-port=0";
 
 const nowNs = () => BigInt(Date.now()) * 1_000_000n;
 
-test("a server that cannot listen leaves the spill files, which may be another process's", async () => {
+test("a server that cannot listen leaves unlisted parts, which may be another process's", async () => {
   await inFolder(async (cwd) => {
-    const spill = join(cwd, "lokits-data/wal/spill");
-    await mkdir(spill, { recursive: true });
-    await writeFile(join(spill, "0.tmp"), "lines");
+    const parts = join(cwd, "lokits-data/wal/parts");
+    await mkdir(parts, { recursive: true });
+    await writeFile(join(parts, "00000000.0"), "lines");
     const other = createServer().listen(0, "127.0.0.1");
     try {
       await once(other, "listening");
       const { port } = other.address() as AddressInfo;
       const address = ["-server.http-listen-address=127.0.0.1", `-server.http-listen-port=${port}`];
       assert.equal((await lokits(["serve", ...address], { cwd })).code, 1);
-      assert.deepEqual(await readdir(spill), ["0.tmp"]);
+      assert.deepEqual(await readdir(parts), ["00000000.0"]);
     } finally {
       other.close();
     }

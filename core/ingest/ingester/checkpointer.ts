@@ -19,8 +19,13 @@ import type { WalWriter } from "../../storage/wal/writer.ts";
 import type { Ingester } from "./ingester.ts";
 import type { WalLosses } from "./wal-losses.ts";
 
-const GUARD_TEXT = `This WAL has unflushed lines in a format that Loki and lokits before format 5 cannot read.
-This file keeps them from starting. Stop lokits cleanly, or run: lokits wal-replay DIR --store BUCKET
+const GUARD_TEXT = `This WAL may have unflushed lines that Loki and lokits before 0.7.0 cannot read.
+This file keeps them from starting. Deleting it would lose those lines.
+
+To go back, start the lokits that wrote this directory, and stop it with a flush.
+If that is not possible:
+  1. lokits wal-replay THIS_DIRECTORY --store BUCKET [--config.file FILE]
+  2. Move this directory away, or empty it.
 `;
 
 export interface CheckpointerDeps {
