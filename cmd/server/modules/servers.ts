@@ -81,7 +81,7 @@ export function httpModule(
     needs: [
       "tracing",
       "ring",
-      // Queries read the ingester's spill files until the server has stopped.
+      // Queries read the ingester's parts until the server has stopped.
       ...(hasRole("ingester") ? ["wal"] : []),
       ...(hasRole("querier") ? ["querier"] : []),
       ...(hasRole("query-frontend") ? ["frontend"] : []),

@@ -155,7 +155,8 @@ export const INGESTER: readonly KeyDefinition[] = [
   setting("chunk_idle_period", "duration", {
     default: "30m",
     flag: "ingester.chunks-idle-period",
-    description: "A chunk is flushed when its stream has had no new line for this long",
+    description:
+      "A chunk is due when its stream has had no new line for this long. A small one may then wait for others, for up to an eighth of `max_chunk_age`",
   }),
   setting("chunk_block_size", "int", {
     default: "262144",
@@ -165,7 +166,8 @@ export const INGESTER: readonly KeyDefinition[] = [
   setting("chunk_target_size", "int", {
     default: "1572864",
     flag: "ingester.chunk-target-size",
-    description: "Compressed bytes at which a chunk is full",
+    description:
+      "Compressed bytes at which a chunk is full. They are estimated from the size of its lines",
   }),
   // Loki defaults to gzip, which is 6% smaller but half as fast to write and read. Loki reads both.
   setting("chunk_encoding", "string", {
@@ -177,7 +179,7 @@ export const INGESTER: readonly KeyDefinition[] = [
     default: "2h",
     flag: "ingester.max-chunk-age",
     description:
-      "A chunk is flushed when it spans this much time. Half of this value is how far a line may lag behind the newest line of its stream",
+      "A chunk is due when it spans this much time, and a small one may wait an eighth longer. Half of this value is how far a line may lag behind the newest line of its stream",
   }),
   setting("accept_late_lines", "bool", {
     default: "false",
@@ -234,7 +236,8 @@ export const INGESTER: readonly KeyDefinition[] = [
   setting("wal.checkpoint_duration", "duration", {
     default: "5m",
     flag: "ingester.checkpoint-duration",
-    description: "Interval of checkpoints, which let older WAL segments be deleted",
+    description:
+      "Interval of checkpoints, which let older WAL segments be deleted. One also runs for every 16 MiB of lines",
   }),
   setting("wal.sync", "string", {
     default: "commit",
@@ -252,7 +255,7 @@ export const INGESTER: readonly KeyDefinition[] = [
     default: "4GB",
     flag: "ingester.wal-replay-memory-ceiling",
     description:
-      "Memory at which WAL replay moves chunks to disk. The memory limit may make it do so earlier",
+      "Memory at which WAL replay flushes lines that it cannot write to the disk. The memory limit may make it do so earlier",
   }),
   setting("index_shards", "int", {
     default: "32",

@@ -49,7 +49,7 @@ export interface WalSettings {
   /** The interval between checkpoints. The name follows Loki's `checkpoint_duration`. */
   readonly checkpointDurationMs: number;
   readonly flushOnShutdown: boolean;
-  /** The bytes of chunks above which a replay spills or flushes; 0 means no ceiling. */
+  /** The bytes of parts in memory above which a replay flushes; 0 means no ceiling. */
   readonly replayMemoryCeiling: number;
   /** The disk usage ratio at which everything is flushed to empty the WAL; 0 disables this. */
   readonly diskFullThreshold: number;

@@ -365,12 +365,12 @@ const STORAGE: readonly FamilyDefinition[] = [
   [
     "lokits_ingester_spilled_bytes",
     "gauge",
-    "Chunks that wait for the object store on the WAL disk.",
+    "Estimated stored size of the due chunks that wait for the object store.",
   ],
   [
     "lokits_ingester_spill_files_bytes",
     "gauge",
-    "Text and index of unflushed lines on the WAL disk, besides the WAL.",
+    "Size of the parts with recent lines, and of their indexes, in the WAL directory.",
   ],
   ["lokits_memory_budget_bytes", "gauge", "Memory that all holders together may reserve."],
   ["lokits_memory_used_bytes", "gauge", "Memory reserved by one holder of the memory budget."],
@@ -385,14 +385,13 @@ const STORAGE: readonly FamilyDefinition[] = [
     "gauge",
     "Share of chunks with an index segment, in the days that the compactor maintains.",
   ],
-  ["lokits_live_segments", "gauge", "In-memory index segments of recent lines."],
-  ["lokits_live_segment_lines", "gauge", "Lines that in-memory index segments cover."],
+  ["lokits_live_segments", "gauge", "Parts with recent lines that have an index."],
+  ["lokits_live_segment_lines", "gauge", "Recent lines that the indexes of parts cover."],
   [
     "lokits_ingester_chunks_stored_by_replicas_total",
     "counter",
     "Chunks whose lines another replica had stored, by `comparison`: `digest`, or `lines` if the stored chunks had to be read.",
   ],
-  ["lokits_live_segment_merges_total", "counter", "Merges of in-memory index segments."],
   [
     "lokits_query_fast_paths_total",
     "counter",

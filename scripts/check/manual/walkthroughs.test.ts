@@ -160,7 +160,11 @@ const WALKTHROUGHS: Readonly<Record<string, Walkthrough>> = {
     before: `${SERVER}\necho 'it works' | lokits ingest --label app=hello`,
     at: { "--to restored": "stop_server" },
   },
-  "docs/operate/upgrading.md": { before: SHOP_STORE },
+  "docs/operate/upgrading.md": {
+    before: SHOP_STORE,
+    at: { "wal-replay": `echo unflushed | lokits ingest --label app=last\n${KILL_SERVER}` },
+    after: `lokits query '{app="last"}' --store lokits-data/chunks -c | grep -x 1`,
+  },
   "docs/operate/monitoring.md": {
     skip: skipIfMissing("promtool"),
     before: `${SERVER}\ncp "$ROOT/docs/chart/monitoring/rules.yaml" .`,
