@@ -290,7 +290,10 @@ export class Ingester implements Pusher {
         FAST_PATHS.parts.thresholds.queriedBytes,
         (lines.maxBufferBytes * lines.parts.length) / MAX_QUERIED_PARTS,
       );
-      const isSealDue = lines.buffer.out.size >= minBytes && this.#rejectReason === undefined;
+      const isSealDue =
+        lines.buffer.out.size >= minBytes &&
+        this.#rejectReason === undefined &&
+        FAST_PATHS.parts.take();
       const indexed = isSealDue ? this.seal().then(() => indexer.update()) : indexer.update();
       if (streams.length >= MANY_STREAMS && indexer.countWaiting() <= MAX_AWAITED_PARTS)
         await waitAtMost({ clock, ms: MAX_INDEX_WAIT_MS }, indexed);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";
-import { ChunkDigests } from "../../ingest/ingester/chunk-digests.ts";
+import { ChunkDigests } from "../../ingest/recent/chunk-digests.ts";
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { coveredRange, digestRange } from "../../model/digests.ts";
 import { Random } from "../../sim/random.ts";

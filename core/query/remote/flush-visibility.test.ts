@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Flusher } from "../../ingest/ingester/flush.ts";
+import type { Flusher } from "../../ingest/ingester/sweep.ts";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
@@ -156,6 +156,6 @@ test("lines that are released while a slow query waits for the ingesters need no
     return list(...request);
   };
   assert.equal(await countLines(), LINES);
-  assert.ok(members.every(({ ingester }) => [...ingester.instances().chunks()].length === 0));
+  assert.ok(members.every(({ ingester }) => ingester.lines.chunks.size === 0));
   assert.equal(listings, 1);
 });

@@ -19,6 +19,7 @@ import {
   createLayoutQuerier,
   createQueryMemory,
   EPOCH,
+  indexRecentLines,
   isSameMatrix,
   MEMORY,
   push,
@@ -43,9 +44,7 @@ const METRIC_QUERIES = [
   'last_over_time({app="x"} | logfmt | unwrap n [20s]) by (pod)',
 ];
 const LOG_QUERIES = ['{app="x"}', '{app="x"} |= "error"', '{app="x"} | logfmt | n > 300'];
-/** Longer than any wait of the in-memory index. */
-const INDEX_WAIT_MS = 61_000;
-const BY_RUNS = "unlistedStreams.minStreams=1,directRuns.cachedMinStreams=0";
+const UNLISTED = "unlistedStreams.minStreams=1";
 
 afterEach(() => configureFastPaths(""));
 
@@ -78,8 +77,7 @@ async function setUp(replicas: readonly Replica[], options: ReplicaOptions = {})
     for (const ingester of members) await push(ingester, entries, { keepsPushOrder: true });
   };
   const index = async () => {
-    await clock.advance(INDEX_WAIT_MS);
-    for (const { liveIndex } of members) await liveIndex!.update();
+    for (const ingester of members) await indexRecentLines(ingester);
   };
   return { ingesters, members, bucket, source, createQuerier, pushToAll, index };
 }
@@ -129,7 +127,7 @@ test("results are exact with missing, repeated, late and flushed lines, also in 
   assert.ok(unlistedStreams > 20 && streamPasses > 20, `${unlistedStreams}, ${streamPasses}`);
 });
 
-test("results are exact if small indexed streams are read by their runs", async () => {
+test("results are exact if some lines are indexed, and newer and late ones are not", async () => {
   takeFastPathUses();
   for (let seed = 1; seed <= rounds(8); seed++) {
     const random = new Random(seed);
@@ -156,12 +154,9 @@ test("results are exact if small indexed streams are read by their runs", async 
         limit: random.pick([1, 10, 100, 1000]),
         direction: random.pick(["forward", "backward"] as const),
       };
-      configureFastPaths("directRuns=off");
+      configureFastPaths("");
       const expected = await runRangeQuery(reference, query, request);
-      const maxRows = random.pick([10, 64]);
-      configureFastPaths(
-        `${BY_RUNS},directRuns.maxRows=${maxRows},directRuns.cachedMaxRows=${maxRows}`,
-      );
+      configureFastPaths(UNLISTED);
       const actual = await runRangeQuery(querier, query, request);
       if (expected.kind === "matrix")
         assert.ok(isSameMatrix(actual, expected), `${seed}: ${query}`);
@@ -169,16 +164,16 @@ test("results are exact if small indexed streams are read by their runs", async 
       await ingesters.clock.advance(600);
     }
   }
-  assert.ok(takeFastPathUses().directRuns! > 10 * rounds(8));
+  assert.ok(takeFastPathUses().columns! > rounds(8));
 });
 
-test("a stream that is listed by its runs is still read after a late line or a flush", async () => {
+test("a listed stream is still read after a late line or a flush", async () => {
   const entries = generateEntries(new Random(4), 30);
   const lateLines = entries.map((entry) => ({ ...entry, time: entry.time + 1n, line: "late" }));
   const reference = await createLayoutQuerier(entries, MEMORY);
   const query = 'sum(bytes_over_time({app="x"} |~ "n=.*1 " [7s]))';
   const expected = await runRangeQuery(reference, query, {});
-  configureFastPaths(BY_RUNS);
+  configureFastPaths(UNLISTED);
   for (const isFlushed of [false, true]) {
     const cluster = await setUp(toEqualReplicas(entries), {
       sliceBytes: 1 << 20,
@@ -190,7 +185,7 @@ test("a stream that is listed by its runs is still read after a late line or a f
         const flusher = ingester.createFlusher(cluster.bucket);
         await flusher.sweep({ force: true });
         await flusher.sweep({ force: true });
-        assert.equal([...ingester.instances().chunks()].length, 0);
+        assert.equal(ingester.lines.chunks.size, 0);
       }
     };
     let listings = 0;
@@ -199,34 +194,33 @@ test("a stream that is listed by its runs is still read after a late line or a f
       if (listings++ === 0) await (isFlushed ? flushAndRelease() : cluster.pushToAll(lateLines));
       return streams;
     };
-    takeFastPathUses();
     const querier = cluster.createQuerier({ ...cluster.source, streams: changeAfterListing });
     assert.deepEqual(await runRangeQuery(querier, query, {}), expected);
-    assert.ok(takeFastPathUses().directRuns! > 0);
-    // An ingester repeats its own scan, unless the lines are gone.
-    assert.equal(listings, isFlushed ? 2 : 1);
+    assert.equal(listings, 1);
   }
 });
 
-test("an ingester reads a page again if late lines arrive after it has listed the runs", async () => {
+test("a page is exact if late lines arrive after an ingester has listed its chunks", async () => {
   const entries = generateEntries(new Random(5), 30);
   const lateLines = entries.map((entry) => ({ ...entry, time: entry.time + 1n, line: "late" }));
   const query = '{app="x"} |= "error"';
   const request = { limit: 20 };
   const expected = await runRangeQuery(await createLayoutQuerier(entries, MEMORY), query, request);
-  configureFastPaths(BY_RUNS);
+  configureFastPaths(UNLISTED);
   const cluster = await setUp(toEqualReplicas(entries), { sliceBytes: 1 << 20 });
   await cluster.index();
   const pushes: Promise<unknown>[] = [];
-  // This call is the last step of a listing.
-  for (const ingester of cluster.members)
-    ingester.liveIndex!.noteRemoteQuery = () => {
-      pushes.push(push(ingester, lateLines, { keepsPushOrder: true }));
+  for (const ingester of cluster.members) {
+    const openView = ingester.lines.openView.bind(ingester.lines);
+    ingester.lines.openView = (...request) => {
+      pushes.push(
+        Promise.resolve().then(() => push(ingester, lateLines, { keepsPushOrder: true })),
+      );
+      return openView(...request);
     };
-  takeFastPathUses();
+  }
   assert.deepEqual(await runRangeQuery(cluster.createQuerier(), query, request), expected);
   await Promise.all(pushes);
-  assert.ok(takeFastPathUses().directRuns! > 0);
   assert.equal(pushes.length, cluster.members.length);
 });
 
@@ -286,16 +280,10 @@ test("a log query that loses an ingester before its page takes new snapshots of 
     sliceBytes: 1 << 20,
   });
   // This member fails as soon as it reads a line.
-  for (const { builder } of ingesters.members[0]!.ingester.instances().chunks()) {
-    const snapshot = builder.snapshotSmallBuffer.bind(builder);
-    builder.snapshotSmallBuffer = () =>
-      Object.assign(snapshot()!, {
-        handle() {
-          ingesters.links.set("ingester-0", "refused");
-          throw new Unavailable("the member has failed");
-        },
-      });
-  }
+  ingesters.members[0]!.ingester.lines.buffer.runs.get = () => {
+    ingesters.links.set("ingester-0", "refused");
+    throw new Unavailable("the member has failed");
+  };
   const reference = await createLayoutQuerier(entries, MEMORY);
   const expected = await runRangeQuery(reference, LOG_QUERIES[0]!, { limit: 100 });
   takeFastPathUses();

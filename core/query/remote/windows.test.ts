@@ -14,6 +14,7 @@ import {
 import {
   createLayoutQuerier,
   EPOCH,
+  indexRecentLines,
   MEMORY,
   runRangeQuery,
   SECOND,
@@ -119,7 +120,7 @@ test("results equal those of one process, with missing, late, repeated and flush
       settings: { chunkBlockSize: 2000, indexVisibilityDelayMs: random.pick([0, 60_000]) },
     });
     for (const { ingester } of ingesters.members)
-      if (random.chance(0.5)) await ingester.liveIndex!.update();
+      if (random.chance(0.5)) await indexRecentLines(ingester);
     const reference = await createLayoutQuerier(entries, MEMORY);
     for (const query of queries) {
       const options = {

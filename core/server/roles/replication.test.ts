@@ -146,19 +146,17 @@ test("replicas cut their chunks at the same lines, whenever they have started", 
   assert.ok(chunks.length <= 6 && Math.max(...chunks) === 100, `chunks of ${chunks} lines`);
 });
 
-test("only the owner of a stream indexes it in memory", async () => {
+test("only the owner of a stream indexes its recent lines", async () => {
   const pods = await new Pods({ "storage_config.index_segments": true }).start();
   await pods.push(1800);
+  const ingesters = pods.members.map(({ running }) => running!.server.ingester!.ingester);
+  await pods.run(Promise.all(ingesters.map((ingester) => ingester.seal())));
   await pods.assertFinds("metric");
   await pods.wait(20_000);
-  const indexed = pods.members.flatMap(({ running }) => {
-    const instance = running!.server.ingester!.ingester.find(SINGLE_TENANT)!;
-    return [...instance.index.select([{ name: "app", op: "=", value: "x" }])]
-      .filter(({ chunks }) => chunks.some(({ coverage }) => coverage !== undefined))
-      .map(({ labelText }) => labelText);
-  });
-  assert.ok(indexed.length > 0);
-  assert.equal(new Set(indexed).size, indexed.length);
+  const groups = ingesters
+    .flatMap(({ lines }) => lines.parts)
+    .flatMap(({ index }) => index?.groups.get(SINGLE_TENANT) ?? []);
+  assert.equal(sum(groups.map(({ group }) => group.rows)), pods.lines.length);
 });
 
 test("a query finds the lines that an owner has missed", async () => {

@@ -269,7 +269,7 @@ for (const [upload, prefix] of [
 test("no line is lost if the store is back before the index is uploaded", async () => {
   const machine = await startUsed();
   const volume = machine.store;
-  for (const chunk of machine.ingester.ingester.instances().chunks()) chunk.closed = true;
+  for (const chunk of machine.ingester.ingester.lines.chunks.values()) chunk.closed = true;
   machine.store = new MemoryObjectStore();
   await machine.run(machine.ingester.lifecycle.flusher.sweep());
   assert.equal((await listKeys(machine.store, `${SINGLE_TENANT}/`)).length, 1);
@@ -524,7 +524,7 @@ for (const skewMs of [-24 * HOUR_MS, 24 * HOUR_MS]) {
   test(`chunks are flushed and released by elapsed time when the clock jumps by ${skewMs} ms`, async () => {
     const machine = await startUsed();
     const listIndexed = () =>
-      Array.from(machine.ingester.ingester.instances().chunks(), ({ indexed }) => indexed);
+      Array.from(machine.ingester.ingester.lines.chunks.values(), ({ indexed }) => indexed);
     machine.clock.skewMs = skewMs;
     await machine.time.advance(45_000);
     assert.deepEqual(listIndexed(), [true, false]);

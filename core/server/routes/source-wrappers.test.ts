@@ -38,6 +38,7 @@ import { createReplicaCluster } from "./testing/replicas.ts";
 import {
   createLayoutQuerier,
   EPOCH,
+  indexRecentLines,
   MEMORY,
   push,
   runRangeQuery,
@@ -70,7 +71,6 @@ const ALL_HINTS: Required<ReadHints> = {
   encodedPipeline: () => new Uint8Array(),
   groupFilter: () => async () => "all",
   allowsPushdown: true,
-  directRuns: { minStreams: 0, maxChunkRows: 1000 },
   listsOnly: true,
   locatesChunks: true,
   allowsRuns: true,
@@ -102,8 +102,7 @@ async function indexInMemory(): Promise<LogSource> {
   const indexMemory = new MemoryBudget().holder("live_segments");
   const ingester = new Ingester({ ...deps, clock, indexMemory });
   await push(ingester, ENTRIES.slice(0, -3), {});
-  await clock.advance(61_000);
-  await ingester.liveIndex!.update();
+  await indexRecentLines(ingester);
   await push(ingester, ENTRIES.slice(-3), {});
   return new IngesterSource(ingester);
 }
@@ -211,10 +210,10 @@ const WRAPPERS: Record<string, Wrapper> = {
 
 test("the sources offer the shortcuts that a wrapper could overlook", async () => {
   const scan = new AbortController();
-  const { allowsPushdown, directRuns } = ALL_HINTS;
+  const { allowsPushdown } = ALL_HINTS;
   const found = await joinSources(Object.values(SOURCES)).streams(
     { ...SELECT, signal: scan.signal },
-    { allowsPushdown, directRuns },
+    { allowsPushdown },
   );
   let unlistedStreams = 0;
   await remote.ingesters.source.streams(
@@ -229,7 +228,7 @@ test("the sources offer the shortcuts that a wrapper could overlook", async () =
   scan.abort();
   assert.equal(unlistedStreams, 6);
   const spans = found.flatMap(({ spans }) => spans);
-  assert.ok(spans.some((span) => span.kind === "memory" && span.directListing));
+  assert.ok(spans.some((span) => span.kind === "memory" && span.indexed?.groups.length));
   assert.ok(spans.some((span) => span.kind === "remote" && span.pushdown));
   assert.ok(spans.some((span) => span.kind === "stored" && span.chunk.index));
 });

@@ -21,7 +21,9 @@ import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { Random } from "../../../core/sim/random.ts";
 import { BucketDeleteRequests } from "../../../core/storage/deletes/bucket-request-store.ts";
 import { DELETES_PREFIX } from "../../../core/storage/deletes/request-objects.ts";
+import { parsePartName } from "../../../core/storage/part/directory.ts";
 import { SEGMENTS_PREFIX } from "../../../core/storage/store/segments/keys.ts";
+import { PARTS_FOLDER } from "../../../core/storage/wal/layout.ts";
 import { SlowS3 } from "../../bench/fleet/slow-s3.ts";
 import { applyDeletions, SECOND, SPAN_SECONDS, START, type Stream, timeSlice } from "./data.ts";
 import { drawFastPaths, NO_FAST_PATHS } from "./fast-paths.ts";
@@ -61,8 +63,11 @@ const REPLICATED = { common: { replication_factor: 3 } };
 const LONG_RANGE_PATHS =
   "chunkRuns.minRangeMs=0,dayWindows.windowMs=300000,blockReads.minSavedBytes=0";
 const AS_IN_A_FLEET = {
-  fastPaths: "timeWindows.minChunks=1,timeWindows.bytesPerLine=1,indexThread.startRows=0",
+  fastPaths:
+    "timeWindows.minChunks=1,timeWindows.minBytes=0,timeWindows.bytesPerLine=1,indexThread.startBytes=0",
 };
+const WITH_WAL = { ingester: { ...KEEPS_CHUNKS.ingester, wal: { enabled: true } } };
+const SMALL_PARTS = "parts.bufferBytes=200000";
 const indexUsage = async ({ pruned, aggregated }: OptimizationCounts) => ({ pruned, aggregated });
 
 export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<QueryTarget>>> = {
@@ -125,83 +130,65 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     await push(url, timeSlice(streams, 0.3, 0.65));
     await flush(url);
     await push(url, timeSlice(streams, 0.63, 1));
-    await waitForCut(url);
     return queryOnce({ url });
   },
 
   /** Two tenants, read alone and together, under label policies. */
   tenants: startTenants,
 
-  /** Lines that a WAL replay has spilled to the local disk, because the store takes no chunks. */
-  async spilled(testbed) {
-    const bucket = testbed.createFolder();
-    // A file in place of the tenant's folder makes every upload of a chunk fail.
-    writeFileSync(join(bucket, SINGLE_TENANT), "");
-    const url = await replay(testbed, bucket, { replay_memory_ceiling: "1MB" });
-    return {
-      ...queryOnce({ url }),
-      pathUsage: async () => ({
-        "bytes spilled": await readMetric(url, "lokits_ingester_spill_files_bytes"),
-      }),
-    };
+  /** Lines in many small parts without an index, in memory, and the last ones in the buffer. */
+  async "unindexed-parts"(testbed) {
+    const settings = { ...NO_INDEX, ...KEEPS_CHUNKS };
+    const { url } = await testbed.serve(testbed.createFolder(), settings, {
+      fastPaths: SMALL_PARTS,
+    });
+    await pushInSlices(url, testbed.data.streams);
+    await testbed.requestDeletions(url);
+    return queryOnce({ url });
   },
 
-  /** Lines in the files that quiet chunks share, and in parts made of them. Some are indexed. */
-  async "shared-rows"(testbed) {
-    const { streams } = testbed.data;
-    const ingester = { ...KEEPS_CHUNKS.ingester, chunk_block_size: 65_536, wal: { enabled: true } };
-    const fastPaths = `${AS_IN_A_FLEET.fastPaths},sharedRows.minStreams=0,sharedRows.generationBytes=50000`;
-    const { url } = await testbed.serve(testbed.createFolder(), { ingester }, { fastPaths });
-    const slices = 100;
-    for (let slice = 0; slice < slices; slice++) {
-      await push(url, timeSlice(streams, slice / slices, (slice + 1) / slices));
-      if (slice === 0.8 * slices) await waitForCut(url);
-    }
-    const repeated = streams.filter((_, index) => index % 4 === 0);
-    await push(url, timeSlice(repeated, 0.9, 0.95));
+  /** The same on the disk, and with an index for each part. */
+  async "small-parts"(testbed) {
+    const fastPaths = `${AS_IN_A_FLEET.fastPaths},${SMALL_PARTS}`;
+    const { url } = await testbed.serve(testbed.createFolder(), WITH_WAL, { fastPaths });
+    await pushInSlices(url, testbed.data.streams);
     await testbed.requestDeletions(url);
     return { ...queryOnce({ url }), pathUsage: memoryIndexUsage(url) };
   },
 
-  /** Lines in memory, in segments that were cut before and after late and repeated lines came. */
+  /** Parts that were rewritten when most of their rows had been stored in full chunks. */
+  async "rewritten-parts"(testbed) {
+    const dir = testbed.createFolder();
+    const settings = { ingester: { flush_check_period: "1s", wal: { enabled: true, dir } } };
+    const fastPaths = "parts.bufferBytes=2000000,parts.wastedBuffers=0";
+    const { url } = await testbed.serve(testbed.createFolder(), settings, { fastPaths });
+    await pushInSlices(url, testbed.data.streams);
+    await testbed.requestDeletions(url);
+    const countRewritten = () =>
+      readdirSync(join(dir, PARTS_FOLDER)).filter((name) => parsePartName(name)?.generation).length;
+    return {
+      ...queryOnce({ url }),
+      pathUsage: async () => ({ "rewritten parts": countRewritten() }),
+    };
+  },
+
+  /** Lines in parts that queries had made before and after late and repeated lines came. */
   async "memory-cut"(testbed) {
     const { streams } = testbed.data;
     const { url } = await testbed.serve(testbed.createFolder(), KEEPS_CHUNKS);
     await push(url, timeSlice(streams, 0, 0.7));
     await push(url, timeSlice(streams, 0.8, 1));
-    await waitForCut(url);
+    await waitForIndex(url);
     await push(url, timeSlice(streams, 0.68, 0.82));
     await testbed.requestDeletions(url);
     return { ...queryOnce({ url }), pathUsage: memoryIndexUsage(url) };
   },
 
-  /** Lines in memory, in segments that were merged from several cuts. */
-  async "memory-merged"(testbed) {
-    const { url } = await testbed.serve(testbed.createFolder(), KEEPS_CHUNKS, AS_IN_A_FLEET);
-    const cuts = 7;
-    for (let cut = 0; cut < cuts; cut++) {
-      const linesBefore = await readMetric(url, "lokits_live_segment_lines");
-      await push(url, timeSlice(testbed.data.streams, cut / cuts, (cut + 1) / cuts));
-      await waitForCut(url, linesBefore);
-    }
-    await testbed.requestDeletions(url);
-    return {
-      ...queryOnce({ url }),
-      pathUsage: async (optimizations) => ({
-        ...(await memoryIndexUsage(url)(optimizations)),
-        merges: await readMetric(url, "lokits_live_segment_merges_total"),
-      }),
-    };
-  },
-
-  /**
-   * The earlier lines went from in-memory segments into stored ones. The later lines overlap them
-   * and are in in-memory segments.
-   */
+  /** The earlier lines are stored. The later ones overlap them, and are in indexed parts. */
   async "memory-half-flushed"(testbed) {
     const { url } = await testbed.serve(testbed.createFolder(), KEEPS_CHUNKS, AS_IN_A_FLEET);
     await push(url, timeSlice(testbed.data.streams, 0, 0.3));
-    await waitForCut(url);
+    await waitForIndex(url);
     await push(url, timeSlice(testbed.data.streams, 0.3, 0.35));
     await flush(url);
     await push(url, timeSlice(testbed.data.streams, 0.34, 1));
@@ -209,13 +196,22 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     return { ...queryOnce({ url }), pathUsage: memoryIndexUsage(url) };
   },
 
-  /** Lines in memory, in segments that were rebuilt after a WAL replay. */
+  /** Lines in the parts and the log of an earlier process. */
   async "memory-replayed"(testbed) {
-    const url = await replay(testbed, testbed.createFolder());
+    const bucket = testbed.createFolder();
+    const wal = { enabled: true, dir: testbed.createFolder(), flush_on_shutdown: false };
+    const settings = { ingester: { ...KEEPS_CHUNKS.ingester, wal } };
+    const writer = await testbed.serve(bucket, settings, {
+      fastPaths: "parts.bufferBytes=2000000",
+    });
+    await pushInSlices(writer.url, testbed.data.streams);
+    await writer.stop();
+    const { url } = await testbed.serve(bucket, settings);
+    await testbed.requestDeletions(url);
     return { ...queryOnce({ url }), pathUsage: memoryIndexUsage(url) };
   },
 
-  /** Three replicas that aggregate from their in-memory segments. Nothing is stored. */
+  /** Three replicas that aggregate from the indexes of their parts. Nothing is stored. */
   async "memory-replicas"(testbed) {
     const cluster = await testbed.cluster(CLUSTER_ROLES, { ...REPLICATED, ...KEEPS_CHUNKS });
     await testbed.requestDeletions(cluster.url("compactor"));
@@ -418,7 +414,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     const cluster = await testbed.cluster(
       CLUSTER_ROLES,
       REPLICATED,
-      "unlistedStreams.minStreams=1,directRuns.cachedMinStreams=0",
+      "unlistedStreams.minStreams=1",
     );
     const writer = cluster.url("write-0");
     const streams = applyDeletions(testbed.data);
@@ -598,25 +594,15 @@ async function storeUnindexed(
   await writer.stop();
 }
 
-/** Starts a server that replays the dataset from a WAL, and returns its URL. */
-async function replay(
-  testbed: Testbed,
-  bucket: string,
-  walSettings: Settings = {},
-): Promise<string> {
-  const wal = {
-    enabled: true,
-    dir: testbed.createFolder(),
-    flush_on_shutdown: false,
-    ...walSettings,
-  };
-  const settings = { ingester: { ...KEEPS_CHUNKS.ingester, wal } };
-  const writer = await testbed.serve(bucket, settings);
-  await push(writer.url, testbed.data.streams);
-  await writer.stop();
-  const { url } = await testbed.serve(bucket, settings);
-  await testbed.requestDeletions(url);
-  return url;
+/** Pushes the streams in short time ranges, of which one comes late and a part of another twice. */
+async function pushInSlices(url: string, streams: readonly Stream[]): Promise<void> {
+  const slices = 50;
+  const lateSlice = 30;
+  const order = Array.from({ length: slices }, (_, slice) => slice).toSpliced(lateSlice, 1);
+  for (const slice of [...order, lateSlice])
+    await push(url, timeSlice(streams, slice / slices, (slice + 1) / slices));
+  const repeated = streams.filter((_, index) => index % 4 === 0);
+  await push(url, timeSlice(repeated, 0.9, 0.95));
 }
 
 let countQueriesSent = 0;
@@ -628,15 +614,11 @@ function countLines(url: string, app: string): Promise<ComparedOutcome> {
   return queryServer(url, { query, time: `${START + BigInt(SPAN_SECONDS) * SECOND}` });
 }
 
-/**
- * Waits for a cut, in which the ingester indexes new lines into an in-memory segment. The segments
- * then cover more than `linesBefore` lines.
- */
-function waitForCut(url: string, linesBefore = 0): Promise<void> {
+/** Waits until a query has had the buffer turned into a part, and that part is indexed. */
+function waitForIndex(url: string): Promise<void> {
   return eventually(async () => {
-    // A tenant that is being queried is indexed sooner, and its full chunks are included.
-    await countLines(url, "text");
-    if ((await readMetric(url, "lokits_live_segment_lines")) <= linesBefore)
+    await countLines(url, "bulk");
+    if ((await readMetric(url, "lokits_live_segment_lines")) === 0)
       throw new Error("the pushed lines are not indexed");
   }, 600);
 }

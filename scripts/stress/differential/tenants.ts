@@ -26,7 +26,7 @@ export async function startTenants(testbed: Testbed) {
     entries: entries.map((entry) => ({ ...entry, time: entry.time - SECOND })),
   }));
   const { url } = await testbed.serve(testbed.createFolder(), MULTI_TENANT, {
-    fastPaths: "directRuns.cachedMinStreams=0",
+    fastPaths: "parts.bufferBytes=1000000",
   });
   const pushSlice = async (from: number, to: number) => {
     await push(url, timeSlice([...streams, ...hidden], from, to), asTenant("a"));

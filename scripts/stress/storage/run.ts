@@ -11,7 +11,7 @@ import { DAY_MS } from "../../../core/model/schema.ts";
 import { literalTenant, type Tenant } from "../../../core/model/tenant.ts";
 import { msToNs } from "../../../core/model/time.ts";
 import type { Querier } from "../../../core/query/engine/querier.ts";
-import { chooseSharedRows } from "../../../core/server/roles/testing/feature-usage.ts";
+import { chooseParts } from "../../../core/server/roles/testing/feature-usage.ts";
 import { queryLines } from "../../../core/server/roles/testing/line-queries.ts";
 import { AMPLE_BUDGET_BYTES } from "../../../core/server/roles/testing/sim-server.ts";
 import { parseRequestKey } from "../../../core/storage/deletes/request-objects.ts";
@@ -53,7 +53,7 @@ const STREAMS = [
 ];
 const SMALL_BUDGET_BYTES = 3 << 20;
 /**
- * With one such push for each tenant, a small budget spills under pressure. A query of one tenant
+ * With one such push for each tenant, a small budget fills a buffer. A query of one tenant
  * still fits, even if its lines are stored several times.
  */
 const LARGE_PUSH_BYTES = SMALL_BUDGET_BYTES / 16;
@@ -130,9 +130,7 @@ export async function runStorage(seed: number, { setup, print }: RunOptions = {}
   // The simulated days are too small for several segments, for other queriers to get a share, and for
   // streams to stay unlisted.
   const unlisted = seed % 2 === 0 ? ",unlistedStreams.minStreams=1" : "";
-  const byRuns = seed % 4 === 0 ? ",directRuns.cachedMinStreams=0" : "";
-  const shared = chooseSharedRows(seed);
-  configureFastPaths(`idSummary.minSegments=1,spread.minBytes=0${unlisted}${byRuns}${shared}`);
+  configureFastPaths(`idSummary.minSegments=1,spread.minBytes=0${unlisted}${chooseParts(seed)}`);
   takeFastPathUses();
   try {
     return await new StorageRun(new SimEnvironment(seed, print), setup).run();

@@ -47,7 +47,7 @@ test("a query with very many literals runs a bounded number of searches", async 
     stats: newScanStats(),
     memory: unlimitedMemory(),
   };
-  await new IndexScan([consumer], [], context).run(targets);
+  await new IndexScan([consumer], [], context).run(targets, { low: 0n, high: 1n });
   assert.ok(
     searches.total <= MAX_SEARCHES_PER_GROUP * targets.length,
     `${searches.total} searches`,

@@ -16,7 +16,7 @@ import { MemoryBudget } from "../../../lib/concurrency/memory-budget.ts";
 import { createLabels, labelValue } from "../../../lib/labels/labels.ts";
 import type { StreamId } from "../../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
-import { configureFastPaths, FAST_PATHS } from "../../../model/fast-paths.ts";
+import { configureFastPaths } from "../../../model/fast-paths.ts";
 import { type QueryResult, resultSeries } from "../../../model/result.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
 import { nsToMs } from "../../../model/time.ts";
@@ -25,6 +25,7 @@ import { NOOP_LOGGER } from "../../../ports/logger.ts";
 import { NOOP_METER } from "../../../ports/meter.ts";
 import {
   EPOCH,
+  indexRecentLines,
   isSameMatrix,
   push,
   SECOND,
@@ -165,10 +166,8 @@ class Testbed {
     return push(this.#ingester, random.pick(this.#pushes.slice(-4)), {});
   }
 
-  async indexInMemory(): Promise<void> {
-    // A tenant with few new lines is indexed only after 60 seconds.
-    await this.#clock.advance(61_000);
-    await this.#ingester.liveIndex!.update();
+  indexInMemory(): Promise<void> {
+    return indexRecentLines(this.#ingester);
   }
 
   flush(): Promise<void> {
@@ -294,10 +293,7 @@ test("a refreshed instant query evaluates only the ends of its window, even if t
   assert.ok((await rescan(INSTANT_QUERIES[0]!.replace("3m", "190s"), 320)) < 0.2);
 });
 
-test("a top list counts the lines of both small and large streams", async (context) => {
-  context.after(() => configureFastPaths(""));
-  // The lines in memory then skip the cache, and are counted in a second pass.
-  configureFastPaths("directRuns.cachedMinStreams=0");
+test("a top list counts both stored and recent lines", async () => {
   const random = new Random(2);
   const testbed = new Testbed();
   await testbed.push(random, 0, 300);
@@ -305,12 +301,10 @@ test("a top list counts the lines of both small and large streams", async (conte
   // These values are too rare in the stored lines to rank there.
   await testbed.push(random, 301, 400, () => random.int(7, 10));
   await testbed.indexInMemory();
-  const { uses } = FAST_PATHS.directRuns;
   for (const range of ["110s", "400s"]) {
     const query = `topk(3, sum by (n) (count_over_time({app="x"} | logfmt [${range}])))`;
     await testbed.compareAndMeasureRescan(query, timeAt(400), true);
   }
-  assert.ok(FAST_PATHS.directRuns.uses > uses);
 });
 
 test("sliding queries stay exact across late lines, flushes, deletes and hidden streams", async () => {

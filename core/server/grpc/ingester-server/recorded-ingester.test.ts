@@ -208,7 +208,8 @@ test("an ingester without replicas keeps the equal lines of a direct push", asyn
     [RECORDING_TIME_NS, "a"],
   ]);
   await remotePusher(peer, 1000).push(SINGLE_TENANT, [listed, listed]);
-  assert.equal(ingester.find(SINGLE_TENANT)!.find(listed.labelText)!.entryCount, 4);
+  await ingester.lines.settle();
+  assert.equal(ingester.find(SINGLE_TENANT)!.find(listed.labelText)!.chunks[0]!.rows, 4);
 });
 
 test("Tail sends one message per pushed stream, as recorded from Loki", async () => {

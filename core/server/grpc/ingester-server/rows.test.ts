@@ -2,10 +2,11 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableCodecs } from "../../../lib/compress/codecs.ts";
+import { RowCollector } from "../../../ingest/recent/row-collector.ts";
+import { sumRows } from "../../../model/block.ts";
 import { literalTenant } from "../../../model/tenant.ts";
-import type { Codecs } from "../../../ports/codecs.ts";
 import { Random } from "../../../sim/random.ts";
+import { patch } from "../../roles/testing/patch.ts";
 import {
   createReplicaCluster,
   type ReplicaOptions,
@@ -14,6 +15,7 @@ import {
 import {
   createLayoutQuerier,
   EPOCH,
+  indexRecentLines,
   MEMORY,
   runRangeQuery,
   SECOND,
@@ -89,21 +91,23 @@ test("a filter that depends on __tenant_id__ runs on the querier, because ingest
   assert.equal(result.kind === "streams" && result.streams.length, 9);
 });
 
-test("an ingester decodes only the blocks that its in-memory index selects", async () => {
-  let decodedBlocks = 0;
-  const decompress: Codecs["decompress"] = (...args) => {
-    decodedBlocks++;
-    return portableCodecs.decompress(...args);
-  };
-  const codecs = { ...portableCodecs, decompress };
-  const { querier, ingesters } = await createReplicaCluster(Array(3).fill({ entries }), { codecs });
+test("an ingester decodes only the rows that the index of its parts selects", async (context) => {
+  let decodedRows = 0;
+  const { finish } = RowCollector.prototype;
+  const restore = patch(RowCollector.prototype, {
+    finish() {
+      const blocks = finish.call(this);
+      decodedRows += sumRows(blocks);
+      return blocks;
+    },
+  });
+  context.after(restore);
+  const { querier, ingesters } = await createReplicaCluster(Array(3).fill({ entries }));
   const query = '{app="x"} | logfmt | n = 701';
-  // Before the index is built, the query decodes many blocks. Afterwards only the owner of the
-  // matching stream decodes one.
   const expected = await runRangeQuery(querier, query);
-  assert.ok(decodedBlocks > 3 * replicas.length);
-  for (const { ingester } of ingesters.members) await ingester.liveIndex!.update();
-  decodedBlocks = 0;
+  assert.ok(decodedRows >= entries.length);
+  for (const { ingester } of ingesters.members) await indexRecentLines(ingester);
+  decodedRows = 0;
   assert.deepEqual(await runRangeQuery(querier, query), expected);
-  assert.equal(decodedBlocks, 1);
+  assert.equal(decodedRows, 1);
 });

@@ -15,7 +15,7 @@ import type { SimMember } from "./cluster.ts";
 import { HEARTBEAT_TIMEOUT_MS, SimCluster } from "./cluster.ts";
 import type { Scenario } from "./cluster-scenarios.ts";
 import { SCENARIOS } from "./cluster-scenarios.ts";
-import { chooseSharedRows, type FeatureCounts } from "./feature-usage.ts";
+import { chooseParts, type FeatureCounts } from "./feature-usage.ts";
 import type { InjectedBug } from "./injected-bugs.ts";
 import { INJECTED_BUGS } from "./injected-bugs.ts";
 import { queryLines } from "./line-queries.ts";
@@ -80,8 +80,7 @@ export async function runCluster(
   // A run has too few lines for other queriers to get a share, and too few streams to leave any out.
   const unlisted = seed % 2 === 0 ? ",unlistedStreams.minStreams=1" : "";
   const lagging = seed % 3 === 0 ? ",snapshots.maxComparedCopies=1" : "";
-  const byRuns = seed % 4 === 0 ? ",directRuns.cachedMinStreams=0" : "";
-  configureFastPaths(`spread.minBytes=0${unlisted}${byRuns}${lagging}${chooseSharedRows(seed)}`);
+  configureFastPaths(`spread.minBytes=0${unlisted}${lagging}${chooseParts(seed)}`);
   const removeBug = injection?.install?.();
   try {
     return await new ClusterRun(cluster, scenario, bug).run();
@@ -178,8 +177,8 @@ class ClusterRun {
     const ingester = random.pick(members).running?.server.ingester?.ingester;
     // Without a working disk it would close its chunks, at other lines than its replicas.
     if (random.chance(0.5))
-      for (const chunk of ingester?.instances().chunks() ?? []) chunk.closed = true;
-    void ingester?.memory.relieve(0);
+      for (const chunk of ingester?.lines.chunks.values() ?? []) chunk.closed = true;
+    void ingester?.seal();
     void this.#query(this.#pickRunning("querier"), true);
   }
 

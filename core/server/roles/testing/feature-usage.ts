@@ -8,9 +8,8 @@ import type { Meter } from "../../../ports/meter.ts";
 import type { RoleContext } from "../context.ts";
 
 const FEATURES = [
-  "spilled",
-  "sharedRowFiles",
-  "indexedInMemory",
+  "partFiles",
+  "indexedParts",
   "reusedResults",
   "waitedForMemory",
   "storedByReplicas",
@@ -23,18 +22,19 @@ export type FeatureCounts = Record<(typeof FEATURES)[number], number>;
 /** A smaller batch, such as the repetition of one seed, may miss a feature by chance. */
 const MIN_BATCH_SEEDS = 50;
 
-/** Returns the fast paths with which the few streams of a run share their rows, on most seeds. */
-export function chooseSharedRows(seed: number): string {
-  if (seed % 5 < 2) return "";
-  const bytes = [50, 400, 3000][(seed % 5) - 2];
-  return `,sharedRows.minStreams=0,sharedRows.generationBytes=${bytes},sharedRows.maxGenerations=${2 + (seed % 7)}`;
+/** Returns the fast paths with which the few lines of a run fill many parts, on most seeds. */
+export function chooseParts(seed: number): string {
+  if (seed % 5 === 0) return "";
+  const bufferBytes = [50, 150, 400, 3000][(seed % 5) - 1];
+  const queriedBytes = seed % 3 === 0 ? 1 : 1000;
+  const wastedBuffers = seed % 7 === 0 ? 8 : 0;
+  return `,parts.bufferBytes=${bufferBytes},parts.queriedBytes=${queriedBytes},parts.wastedBuffers=${wastedBuffers}`;
 }
 
 /** The meter of all servers of one run. */
 export class FeatureUsage implements Meter {
-  readonly #counts = { spilled: 0, indexedInMemory: 0, storedByReplicas: 0 };
+  readonly #counts = { partFiles: 0, indexedParts: 0, storedByReplicas: 0 };
   readonly #sharesBefore = FAST_PATHS.spread.uses;
-  readonly #generationsBefore = FAST_PATHS.sharedRows.uses;
   readonly #reusesBefore = FAST_PATHS.paneReuse.uses;
   readonly #unlistedBefore = FAST_PATHS.unlistedStreams.uses;
   readonly #contexts: RoleContext[] = [];
@@ -50,8 +50,8 @@ export class FeatureUsage implements Meter {
 
   gauge(name: string, value: number): void {
     if (value === 0) return;
-    if (name === "lokits_ingester_spill_files_bytes") this.#counts.spilled = 1;
-    if (name === "lokits_live_segment_lines") this.#counts.indexedInMemory = 1;
+    if (name === "lokits_ingester_spill_files_bytes") this.#counts.partFiles = 1;
+    if (name === "lokits_live_segment_lines") this.#counts.indexedParts = 1;
   }
 
   observe(): void {}
@@ -61,10 +61,8 @@ export class FeatureUsage implements Meter {
     const waitedForMemory = this.#contexts.reduce((sum, { memory }) => sum + memory.waitCount, 0);
     const spreadShares = FAST_PATHS.spread.uses - this.#sharesBefore;
     const unlistedStreams = FAST_PATHS.unlistedStreams.uses - this.#unlistedBefore;
-    const sharedRowFiles = FAST_PATHS.sharedRows.uses - this.#generationsBefore;
     return {
       ...this.#counts,
-      sharedRowFiles,
       reusedResults,
       waitedForMemory,
       spreadShares,

@@ -187,6 +187,13 @@ export async function push(
   }
 }
 
+/** Turns the ingester's buffer into a part, and indexes all parts. */
+export async function indexRecentLines(ingester: Ingester): Promise<void> {
+  await ingester.seal();
+  for (const tenant of ingester.tenants()) ingester.indexer!.noteQuery(tenant);
+  await ingester.indexer!.update();
+}
+
 interface RangeQueryOptions {
   readonly start?: bigint;
   readonly end?: bigint;
