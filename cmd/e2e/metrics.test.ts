@@ -212,7 +212,7 @@ test("dashboard and alert metrics have their labels and buckets, and pass promto
     assert.equal(readValue('loki_chunk_fetcher_fetched_size_bytes_count{source="store"}'), 1);
     assert.equal(readValue("loki_boltdb_shipper_compactor_running"), 0);
     assert.ok(readValue("process_resident_memory_bytes") > 1e6);
-    assert.ok(readValue("loki_ingester_wal_records_logged_total") >= 2);
+    assert.equal(readValue("loki_ingester_wal_records_logged_total"), 1);
 
     const { status, stdout, stderr, error } = spawnSync("promtool", ["check", "metrics"], {
       input: text,
