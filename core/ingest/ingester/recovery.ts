@@ -102,6 +102,8 @@ export class Recovery {
       lines.reserveKey(opened.highestCounter);
     }
     lines.restoreParts(parts, (manifest.parts.at(-1)?.number ?? -1) + 1);
+    // A part still names a chunk whose rows were all lost to damage.
+    for (const { key, rows } of lines.chunks.values()) if (rows === 0) lines.chunks.delete(key);
     const streams = new Set(Array.from(lines.chunks.values(), ({ stream }) => stream));
     for (const stream of streams) this.#reopenNewest(stream);
     // A reader of the directory learns of damage as of any other, and goes on without those rows.
@@ -153,7 +155,7 @@ export class Recovery {
       for (const batch of splitChunks(chunks.sort(byKey), DIGEST_BATCH)) {
         for (const [index, blocks] of (await lines.readChunks(batch, pacer)).entries()) {
           for (const rows of blocks.map(decodeEncodedBlock))
-            batch[index]!.digests!.addRows({ batch: rows, first: 0, end: rows.rows });
+            batch[index]!.digests?.addRows({ batch: rows, first: 0, end: rows.rows });
           await pacer.step();
         }
       }

@@ -297,7 +297,7 @@ export class Flusher {
   #noteUpload(chunk: Chunk, upload: Upload, generation: number | undefined): void {
     const { ref, minTime, maxTime, a, b } = upload;
     chunk.flushedMs = this.#deps.clock.ticksMs();
-    chunk.storedAs = ref.entries === chunk.rows ? ref : undefined;
+    chunk.storedAs = ref.entries === chunk.rows && !chunk.isDamaged ? ref : undefined;
     if (chunk.history !== undefined) chunk.history.storedAs = chunk.storedAs;
     this.#unindexed.set(chunk, { stored: { ref, minTime, maxTime, a, b }, generation });
   }

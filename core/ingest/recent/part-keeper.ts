@@ -82,8 +82,8 @@ export class PartKeeper {
     for (const part of [...this.#lines.parts, ...this.#retired.keys()])
       part.isListed = listed.has(part);
     for (const part of parts) {
-      for (const chunk of part.declared) chunk.declarations++;
-      part.declared = [];
+      // A rewritten part shares the list.
+      for (const chunk of part.declared.splice(0)) chunk.declarations++;
     }
   }
 

@@ -28,7 +28,7 @@ export class Part implements ListedPart {
   content: Uint8Array | WalDisk;
   index: PartIndex | undefined;
   /** The chunks whose streams it names, until a checkpoint has listed it. */
-  declared: readonly PlannedChunk[] = [];
+  declared: PlannedChunk[] = [];
   /** Whether the last checkpoint lists it, so that its file must stay. */
   isListed = false;
   hasDeletedText = false;

@@ -194,7 +194,7 @@ export class RecentLines<Stream extends ChunkStream = ChunkStream> {
     );
   }
 
-  /** Records the loss of a frame's rows. */
+  /** Records the loss of a frame's rows, unless the store has them all. */
   async noteDamage(part: Part, frame: number, { message }: Corrupt): Promise<void> {
     const { logger, meter } = this.#deps;
     const { frames, tenants } = part.directory;
@@ -204,7 +204,18 @@ export class RecentLines<Stream extends ChunkStream = ChunkStream> {
       logger.log("error", "damage in the WAL", { segment: part.path, what: message });
     }
     const bounds = { firstMs: frames.firstMs[frame]!, lastMs: frames.lastMs[frame]! };
-    await this.onLoss?.({ tenant: tenant as Tenant, ...bounds });
+    let isLost = false;
+    for (const chunk of this.chunks.values()) {
+      const { key, stream, firstPart, lastPart, history } = chunk;
+      if (stream.tenant !== tenant || part.number < firstPart || part.number > lastPart) continue;
+      if (key < frames.firstKeys[frame]! || key > frames.lastKeys[frame]!) continue;
+      isLost ||= !chunk.indexed;
+      // What is left of the chunk must not stand in for a stored one, or for a replica's copy.
+      chunk.storedAs = chunk.digests = undefined;
+      if (history !== undefined) history.storedAs = undefined;
+      chunk.isDamaged = true;
+    }
+    if (isLost) await this.onLoss?.({ tenant: tenant as Tenant, ...bounds });
     part.lostFrames.add(frame);
     // It would go on counting the lost rows.
     part.index = undefined;

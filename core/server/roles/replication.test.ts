@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { afterEach, test } from "node:test";
+import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { configureFastPaths, takeFastPathUses } from "../../model/fast-paths.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { msToNs } from "../../model/time.ts";
@@ -157,6 +158,45 @@ test("only the owner of a stream indexes its recent lines", async () => {
     .flatMap(({ lines }) => lines.parts)
     .flatMap(({ index }) => index?.groups.get(SINGLE_TENANT) ?? []);
   assert.equal(sum(groups.map(({ group }) => group.rows)), pods.lines.length);
+});
+
+/** Gives each member a part of three frames. The returned function damages the first member's. */
+async function startWithParts() {
+  const pods = await new Pods().start();
+  const padding = (number: number) => `${number} `.repeat(700);
+  pods.formatLine = (number) => `line${number}; ${padding(number)}`;
+  await pods.push(90);
+  const getRole = ({ running } = pods.members[0]!) => running!.server.ingester!;
+  await pods.run(Promise.all(pods.members.map((member) => getRole(member).ingester.seal())));
+  const damage = async () => {
+    const { lines } = getRole().ingester;
+    pods.members[0]!.disk.corrupt(lines.parts[0]!.path, (bytes) => bytes.fill(0, 10, 20));
+    await pods.run(lines.readChunks([...lines.chunks.values()], new Pacer(pods.cluster.clock)));
+    assert.equal(lines.parts[0]!.lostFrames.size, 1);
+  };
+  return { pods, getRole, damage };
+}
+
+test("damage to a part whose chunks are stored is no loss, and hides no line", async () => {
+  const { pods, getRole, damage } = await startWithParts();
+  await pods.flush();
+  await damage();
+  assert.equal(getRole().lifecycle.losses!.current, undefined);
+  for (const member of pods.members)
+    assert.equal((await pods.query("forward", undefined, member)).length, pods.lines.length);
+});
+
+test("a chunk that has lost all its rows does not outlast a restart", async () => {
+  const { pods, getRole, damage } = await startWithParts();
+  for (const member of pods.members) member.failsUploads = true;
+  await damage();
+  await pods.wait(15_000);
+  pods.cluster.kill(pods.members[0]!);
+  for (const member of pods.members) member.failsUploads = false;
+  await pods.start([pods.members[0]!]);
+  await pods.flush();
+  assert.equal(getRole().ingester.listUnindexedChunks().length, 0);
+  assert.equal((await pods.query("forward")).length, pods.lines.length);
 });
 
 test("a query finds the lines that an owner has missed", async () => {
