@@ -233,6 +233,8 @@ export interface MemorySpan extends BaseSpan {
   readonly indexed?: MemoryIndex | undefined;
   /** Set if the span has all lines of an ingester's chunk. The same chunk has the same object. */
   readonly history?: ChunkHistory | undefined;
+  /** The number of that chunk's rows when the span was listed. */
+  readonly rows?: number | undefined;
   /** `history.lateAppends` when the span was listed. */
   readonly lateAppends?: number | undefined;
 }

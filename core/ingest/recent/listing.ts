@@ -173,6 +173,7 @@ class ChunkSpan implements MemorySpan, MemoryIndex {
   readonly maxTime: bigint;
   readonly storedAs: ChunkRef | undefined;
   readonly lineBytes: number;
+  readonly rows: number;
   readonly lateAppends: number;
   readonly firstIndexedPart: number;
   readonly #textFraction: number;
@@ -186,6 +187,7 @@ class ChunkSpan implements MemorySpan, MemoryIndex {
     this.maxTime = chunk.maxTime;
     this.storedAs = chunk.storedAs;
     this.lineBytes = chunk.bytes;
+    this.rows = chunk.rows;
     this.lateAppends = chunk.history.lateAppends;
     this.firstIndexedPart = chunk.firstIndexedPart;
     this.#textFraction = listing.estimateTextFraction(chunk, chunk.firstIndexedPart);

@@ -26,7 +26,7 @@ const labels = createLabels({ app: "x" });
 /** Tiny chunks that are all flushed and have index segments. */
 const TINY_CHUNK_LAYOUT = {
   blockSize: 100,
-  targetSize: 400,
+  targetSize: 100,
   flushedTenths: 10,
   pushesFlushedAgain: false,
   hasSegments: true,
@@ -92,7 +92,7 @@ test("the index and the text give the same line and byte counts within a millise
     const reference = await createLayoutQuerier(entries, MEMORY);
     const stored = await createLayoutQuerier(
       entries,
-      { ...TINY_CHUNK_LAYOUT, targetSize: 400 * seed },
+      { ...TINY_CHUNK_LAYOUT, targetSize: 100 * seed },
       TASK_BYTES,
     );
     assert.equal((await runCount(stored)).blocksRead, 0);
@@ -106,7 +106,7 @@ test("the index and the text give the same line and byte counts within a millise
 
 test("only the overlapping ends of chunks are read", async () => {
   const entries = withDuplicates(generateEntries(() => 3_000_000));
-  const layout = { ...TINY_CHUNK_LAYOUT, targetSize: 1500, keepsPushOrder: true };
+  const layout = { ...TINY_CHUNK_LAYOUT, targetSize: 375, keepsPushOrder: true };
   const { count, blocksRead, duplicates } = await runCount(
     await createLayoutQuerier(entries, layout, TASK_BYTES),
   );
@@ -139,6 +139,7 @@ test("each line counts once, regardless of chunk boundaries and duplicates", asy
     );
     const layout = {
       ...TINY_CHUNK_LAYOUT,
+      targetSize: 400,
       flushedTenths: random.int(5, 11),
       pushesFlushedAgain: seed % 2 === 0,
       hasSegments: seed % 3 > 0,

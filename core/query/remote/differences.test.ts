@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";
 import { ChunkDigests } from "../../ingest/recent/chunk-digests.ts";
-import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
+import { blockOf } from "../../logql/stages/testing/blocks.ts";
 import { coveredRange, digestRange } from "../../model/digests.ts";
 import { Random } from "../../sim/random.ts";
 import { findDifferences, type Interval, invertIntervals, sliceDigests } from "./differences.ts";
 
 interface Entry {
   readonly timeMs: number;
-  readonly hash: Int32Array;
+  readonly line: string;
 }
 
 function generateEntries(random: Random): Entry[] {
@@ -17,15 +17,18 @@ function generateEntries(random: Random): Entry[] {
   const lengthMs = 10 ** random.int(0, 9);
   return Array.from({ length: random.int(1, 2000) }, () => ({
     timeMs: startMs + random.int(0, lengthMs),
-    hash: Int32Array.of(random.int(1, 2 ** 31), random.int(1, 2 ** 31)),
+    line: `${random.int(1, 2 ** 31)}`,
   })).sort((a, b) => (random.chance(0.01) ? 0 : a.timeMs - b.timeMs));
 }
 
 function digest(entries: readonly Entry[]): ChunkDigests {
   const digests = new ChunkDigests();
   // A timestamp counts toward the millisecond that follows it.
-  for (const { timeMs, hash } of entries)
-    digests.add(toLanes(BigInt64Array.of(BigInt(timeMs) * 1_000_000n - 999_999n)), hash, 0);
+  const batch = blockOf(
+    entries.map(({ timeMs, line }) => ({ time: BigInt(timeMs) * 1_000_000n - 999_999n, line })),
+  );
+  // Row by row, the cells are widened many times.
+  for (let row = 0; row < batch.rows; row++) digests.addRows({ batch, first: row, end: row + 1 });
   return digests;
 }
 

@@ -64,6 +64,8 @@ export async function digestInputs(
           // Among so many streams, some chunk always has a new version by the next query.
           const version = areMany ? undefined : span.version;
           add(span, version && [streamId, version.a, version.b]);
+        } else if (span.rows !== undefined) {
+          add(span, [streamId, span.rows, span.lineBytes ?? 0, toInt32(span.minTime)]);
         } else {
           for (const block of await span.open())
             add(block, [streamId, block.rows, block.bytes, toInt32(block.minTime)]);

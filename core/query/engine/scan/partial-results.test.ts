@@ -419,8 +419,8 @@ test("sliding log queries stay exact across ties, late lines, flushes, deletes a
     configureFastPaths(
       random.pick([
         "",
-        "timeWindows.minChunks=0,timeWindows.bytesPerLine=0.01",
-        "directRuns.cachedMinStreams=0,directRuns.cachedMaxRows=12",
+        "timeWindows.minChunks=0,timeWindows.minBytes=0,timeWindows.bytesPerLine=0.01",
+        "parts.queriedBytes=1",
         "dayWindows.windowMs=15000",
         "rowReuse.maxChunks=6",
       ]),
