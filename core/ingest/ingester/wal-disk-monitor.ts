@@ -86,7 +86,9 @@ export class WalDiskMonitor {
   async #flushAndTruncate(): Promise<void> {
     const { flusher, wal, checkpoint, isAllStored, parts, logger } = this.#deps;
     await flusher.sweep({ force: true });
-    await checkpoint().catch(async (error) => {
+    // The first attempt fails if it cannot finish the open segment. The second then needs no bytes.
+    const checkpointed = checkpoint().catch(checkpoint);
+    await checkpointed.catch(async (error) => {
       if (!(await wal.clear(isAllStored))) throw error;
       parts.noteCheckpoint([]);
       await parts.removeRetired(true);
