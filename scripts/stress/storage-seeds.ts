@@ -55,6 +55,8 @@ async function runSeeds(): Promise<boolean> {
     "overlapsByServer",
     "diskCacheHits",
     "summarySearches",
+    "fullDisks",
+    "damagedFiles",
   ]);
   if (unused.length > 0) console.error(`no seed used these features: ${unused.join(", ")}`);
   return failed === 0 && unused.length === 0;

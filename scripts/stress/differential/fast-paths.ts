@@ -52,7 +52,7 @@ const PROBES: Record<FastPathName, readonly [setup: string, TestRequest]> = {
   streamPasses: ["passes", instant('sum(count_over_time({app=~".+"} [3h]))')],
   indexThread: ["small-parts", COUNT],
   parts: ["memory-cut", COUNT],
-  narrowSelections: ["small-parts", lines('{pod="small-0"}')],
+  narrowSelections: ["memory-cut", lines('{app="small", pod=~".*00"}')],
   blockReads: ["long-range", lines('{app="bulk"} |= "panic disk"')],
   paneReuse: ["indexed", COUNT],
   rowReuse: ["sliding", { ...BULK_ERRORS, direction: "backward" }],

@@ -158,11 +158,22 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
 
   /** Parts that were rewritten when most of their rows had been stored in full chunks. */
   async "rewritten-parts"(testbed) {
+    const { streams } = testbed.data;
+    const bucket = testbed.createFolder();
     const dir = testbed.createFolder();
-    const settings = { ingester: { flush_check_period: "1s", wal: { enabled: true, dir } } };
-    const fastPaths = "parts.bufferBytes=2000000,parts.wastedBuffers=0";
-    const { url } = await testbed.serve(testbed.createFolder(), settings, { fastPaths });
-    await pushInSlices(url, testbed.data.streams);
+    const wal = { enabled: true, dir, flush_on_shutdown: false };
+    const settings = { ingester: { flush_check_period: "1s", chunk_target_size: 16_384, wal } };
+    const fastPaths = "parts.bufferBytes=1000000,parts.wastedBuffers=0";
+    const writer = await testbed.serve(bucket, settings, { fastPaths });
+    await pushInSlices(writer.url, streams);
+    await eventually(async () => {
+      const created = await readMetric(writer.url, "loki_ingester_chunks_created_total");
+      const flushed = await readMetric(writer.url, "loki_ingester_chunks_flushed_total");
+      if (created - flushed > streams.length) throw new Error("the full chunks are not stored");
+    }, 600);
+    // The stop uploads their index, so the next process has only the open chunks.
+    await writer.stop();
+    const { url } = await testbed.serve(bucket, settings, { fastPaths });
     await testbed.requestDeletions(url);
     const countRewritten = () =>
       readdirSync(join(dir, PARTS_FOLDER)).filter((name) => parsePartName(name)?.generation).length;

@@ -93,6 +93,8 @@ export interface Setup {
   readonly diskCacheBytes: number;
   /** The capacity of each server's memory budget. */
   readonly budgetBytes: number;
+  /** Whether a kill also loses what was not synced to the disk. */
+  readonly losesPower: boolean;
 }
 
 /** Undefined turns retention and deletes off. */
@@ -426,7 +428,7 @@ export class Deployment {
     if (server.isDisabled) return;
     const process = this.#createProcess(name, () => this.#restart(server));
     this.#processes?.push(process);
-    server.disk.crash("process");
+    server.disk.crash(this.#setup.losesPower ? "power" : "process");
     await this.#damageCache(server);
     const { clock, logger } = process;
     const started = new SimServer({

@@ -12,7 +12,7 @@ import type {
   ObjectInfo,
   ObjectStore,
 } from "../../../core/ports/object-store.ts";
-import type { WalDisk } from "../../../core/ports/wal-disk.ts";
+import type { WalDisk, WalFile } from "../../../core/ports/wal-disk.ts";
 import { SimClock } from "../../../core/sim/clock.ts";
 import { MemberClock } from "../../../core/sim/member-clock.ts";
 import { Random } from "../../../core/sim/random.ts";
@@ -23,6 +23,8 @@ export const INDEX_PREFIX = "index/";
 /** Shortly before midnight, so that a new daily index table begins during the run. */
 const START_MS = Date.UTC(2024, 0, 10, 23, 45);
 const SLOW_REQUEST_MS = 4000;
+const MAX_FULL_DISK_MS = 30_000;
+const MAX_SYNC_MS = 100;
 
 export interface FaultRates {
   /** The probability of a kill before and after each write. */
@@ -31,6 +33,8 @@ export interface FaultRates {
   readonly failureChance: number;
   /** The probability that a request is delayed, and likewise its response. */
   readonly delayChance: number;
+  /** The probability that a write finds the WAL's disk full, which it then stays for a while. */
+  readonly fullDiskChance: number;
   /** The maximum delay before listings reflect a put or delete of a key under `lagPrefix`. */
   readonly lagMs: number;
   readonly lagPrefix: string;
@@ -40,6 +44,7 @@ export const NO_FAULTS: FaultRates = {
   killChance: 0,
   failureChance: 0,
   delayChance: 0,
+  fullDiskChance: 0,
   lagMs: 0,
   lagPrefix: "",
 };
@@ -50,7 +55,11 @@ export class SimEnvironment {
   readonly bucket = new LaggingBucket(this);
   /** What processes find at the address of the bucket. Undefined does not respond. */
   mounted: LaggingBucket | undefined = this.bucket;
-  readonly counts = { requests: 0, failedRequests: 0, kills: 0, staleListings: 0 };
+  readonly counts = { requests: 0, failedRequests: 0, kills: 0, staleListings: 0, fullDisks: 0 };
+  /** Until when each disk is full. That outlasts a process. */
+  readonly fullUntilMs = new WeakMap<WalDisk, number>();
+  /** Called before a part or a checkpoint is synced, which takes time. */
+  onCheckpointStep: () => void = () => {};
   readonly trace: ((text: string) => void) | undefined;
   faults = NO_FAULTS;
   /** A request that always fails, as `METHOD key`. */
@@ -238,25 +247,53 @@ export class SimProcess {
     };
   }
 
-  /** Wraps a disk so that the process may be killed before each modification. */
+  /** Wraps a disk so that the process may be killed before each modification, and in a write. */
   disk(disk: WalDisk, onWrite: () => void): WalDisk {
-    const change = async <T>(apply: () => Promise<T>): Promise<T> => {
+    const { random, clock, counts, fullUntilMs, trace } = this.#env;
+    const isCheckpointFile = (path: string) => /^(parts|checkpoint)/.test(path);
+    const change = async <T>(path: string, apply: () => Promise<T>, beforeKill?: () => void) => {
       // Use a lower kill rate, because disk writes far outnumber bucket writes.
-      if (this.#env.random.chance(this.#env.faults.killChance / 8)) this.kill();
+      const killRate = this.#env.faults.killChance / (isCheckpointFile(path) ? 2 : 8);
+      if (this.#isAlive && random.chance(killRate)) {
+        beforeKill?.();
+        this.kill();
+      }
       return this.#isAlive ? await apply() : await never();
+    };
+    const write = (path: string, file: WalFile, bytes: Uint8Array) => {
+      const tear = () => void file.write(bytes.subarray(0, random.int(0, bytes.length + 1)));
+      const apply = async () => {
+        if (random.chance(this.#env.faults.fullDiskChance)) {
+          trace?.(`${this.name} finds its disk full at ${path}`);
+          counts.fullDisks++;
+          fullUntilMs.set(disk, clock.ticksMs() + random.pick([1, MAX_FULL_DISK_MS]));
+          tear();
+        }
+        if (bytes.length > 0 && clock.ticksMs() < (fullUntilMs.get(disk) ?? 0))
+          throw new Unavailable(`ENOSPC: write ${path}`);
+        await file.write(bytes).then(onWrite);
+      };
+      return change(path, apply, tear);
+    };
+    const sync = async (path: string, file: WalFile) => {
+      if (this.#isAlive && isCheckpointFile(path) && random.chance(0.3)) {
+        this.#env.onCheckpointStep();
+        await this.clock.sleep(random.int(1, MAX_SYNC_MS));
+      }
+      await change(path, () => file.sync());
     };
     return {
       list: (folder) => disk.list(folder),
       size: (path) => disk.size(path),
       read: (path, offset, size) => disk.read(path, offset, size),
       space: async () => undefined,
-      rename: (source, target) => change(() => disk.rename(source, target)),
-      remove: (path) => change(() => disk.remove(path)),
+      rename: (source, target) => change(source, () => disk.rename(source, target)),
+      remove: (path) => change(path, () => disk.remove(path)),
       append: async (path) => {
-        const file = await change(() => disk.append(path));
+        const file = await change(path, () => disk.append(path));
         return {
-          write: (bytes) => change(() => file.write(bytes).then(onWrite)),
-          sync: () => change(() => file.sync()),
+          write: (bytes) => write(path, file, bytes),
+          sync: () => sync(path, file),
           close: () => file.close(),
         };
       },

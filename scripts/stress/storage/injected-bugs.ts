@@ -3,6 +3,7 @@
  * detects them. `storage-seeds.ts --mistakes` runs this check.
  */
 
+import { Ingester } from "../../../core/ingest/ingester/ingester.ts";
 import { StoreBinding } from "../../../core/ingest/ingester/store-binding.ts";
 import { fromUtf8 } from "../../../core/lib/bytes/text.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
@@ -37,7 +38,65 @@ export interface InjectedBug {
   install(): (() => void)[];
 }
 
+/** No replica makes up for a lost line, and kills are frequent. */
+const KILLED_SERVER = { topology: "single", killChance: 0.03, fullDiskChance: 0 } as const;
+
+/** The bugs of the ingester's local files. The first seeds with small parts detect them. */
+export const CHECKPOINT_BUGS: readonly InjectedBug[] = [
+  {
+    name: "a manifest leaves out the chunks that are uploaded, but not yet indexed",
+    violates: "lost line",
+    setup: KILLED_SERVER,
+    install: () => [
+      patchIngesters(({ parts, lines }) => {
+        const writeParts = parts.writeParts.bind(parts);
+        parts.writeParts = async () => {
+          const manifest = await writeParts();
+          const isKept = (key: number) => lines.chunks.get(key)?.flushedMs === undefined;
+          return { ...manifest, keys: manifest.keys.filter(isKept) };
+        };
+      }),
+    ],
+  },
+  {
+    name: "the log is truncated beyond the buffer that was sealed",
+    violates: "lost line",
+    setup: KILLED_SERVER,
+    install: () => [
+      patchIngesters(({ lines }) => {
+        const seal = lines.seal.bind(lines);
+        lines.seal = async () => (lines.isBufferFull ? await seal() : undefined);
+      }),
+    ],
+  },
+  {
+    name: "a part is removed while a chunk needs it",
+    violates: "lost line",
+    setup: KILLED_SERVER,
+    install: () => [
+      patchIngesters(({ parts, lines }) => {
+        parts.dropUnneeded = async () => lines.setParts(lines.parts.slice(1));
+      }),
+    ],
+  },
+  {
+    name: "a part is removed while the last checkpoint lists it",
+    violates: "no recovery",
+    setup: KILLED_SERVER,
+    install: () => [
+      patchIngesters(({ parts }) => {
+        const noteCheckpoint = parts.noteCheckpoint.bind(parts);
+        parts.noteCheckpoint = (listed) => {
+          noteCheckpoint(listed);
+          for (const part of listed) part.isListed = false;
+        };
+      }),
+    ],
+  },
+];
+
 export const INJECTED_BUGS: readonly InjectedBug[] = [
+  ...CHECKPOINT_BUGS,
   {
     name: "the sweep trusts a listing that lacks the compactor's own upload",
     violates: "lost line",
@@ -228,6 +287,17 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
     },
   },
 ];
+
+/** Changes each ingester when it has replayed its WAL. */
+function patchIngesters(change: (ingester: Ingester) => void): () => void {
+  const { useWal } = Ingester.prototype;
+  return patch(Ingester.prototype, {
+    useWal(durability) {
+      useWal.call(this, durability);
+      change(this);
+    },
+  });
+}
 
 function deleteWithoutEvidence(): () => void {
   const { judge } = Evidence.prototype;

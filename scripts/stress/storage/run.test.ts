@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { CHECKPOINT_BUGS, detectsBug } from "./injected-bugs.ts";
 import { runStorage } from "./run.ts";
 
 /** Enables every fault. `lagMs` is how far bucket listings may lag behind writes. */
@@ -13,6 +14,8 @@ const ALL_FAULTS_SETUP = {
   killChance: 0.003,
   failureChance: 0.005,
   delayChance: 0.01,
+  fullDiskChance: 0.003,
+  losesPower: true,
   lagMs: 5000,
   action: undefined,
 };
@@ -32,6 +35,12 @@ for (const [seed, topology] of (["single", "cron", "cluster", "replicated"] as c
       "staleListings",
     ])
       assert.ok(counts[name]! > 0, `the run had no ${name}`);
+  });
+}
+
+for (const bug of CHECKPOINT_BUGS) {
+  test(`the simulation detects that ${bug.name}`, async () => {
+    for (let seed = 1; !(await detectsBug(seed, bug)); seed++) assert.ok(seed < 30, "not found");
   });
 }
 

@@ -4,6 +4,7 @@
  * audits the bucket.
  */
 
+import { INDEX_SUFFIX } from "../../../core/ingest/recent/part-keeper.ts";
 import { createLabels, printLabels } from "../../../core/lib/labels/labels.ts";
 import { blockOf } from "../../../core/logql/stages/testing/blocks.ts";
 import { configureFastPaths, takeFastPathUses } from "../../../core/model/fast-paths.ts";
@@ -17,6 +18,8 @@ import { AMPLE_BUDGET_BYTES } from "../../../core/server/roles/testing/sim-serve
 import { parseRequestKey } from "../../../core/storage/deletes/request-objects.ts";
 import { LISTING_MS } from "../../../core/storage/store/index/listings.ts";
 import { parseListing, partitionPrefix } from "../../../core/storage/store/segments/keys.ts";
+import { latestCheckpoint } from "../../../core/storage/wal/checkpoint.ts";
+import { PARTS_FOLDER } from "../../../core/storage/wal/layout.ts";
 import {
   Deployment,
   getReplicationFactor,
@@ -148,6 +151,8 @@ class StorageRun {
   readonly #violations: Violation[] = [];
   #allowsIncompleteResults = false;
   #makesDeletes: boolean;
+  /** The one server whose parts and checkpoints may be damaged, because the others have copies. */
+  readonly #damagedServer: Server | undefined;
   /** Chunks of an inconsistent copy that have deleted lines. No recovery promises to remove them. */
   readonly #strayChunks = new Set<string>();
   readonly #counts = {
@@ -156,6 +161,7 @@ class StorageRun {
     failedQueries: 0,
     deletes: 0,
     expired: 0,
+    damagedFiles: 0,
   };
 
   constructor(env: SimEnvironment, overrides: RunOptions["setup"]) {
@@ -172,6 +178,8 @@ class StorageRun {
       killChance: random.pick([0, 0.003, 0.01]),
       failureChance: random.pick([0, 0.005, 0.03]),
       delayChance: random.pick([0, 0.01, 0.05]),
+      fullDiskChance: random.pick([0, 0, 0.003, 0.01]),
+      losesPower: random.chance(0.5),
       lagMs: random.pick([0, 0, 5000, 30_000]),
       lagPrefix: random.pick([INDEX_PREFIX, ""]),
       action: random.chance(0.8)
@@ -188,6 +196,8 @@ class StorageRun {
     this.#deployment = new Deployment(env, this.#setup, (error) =>
       this.#recordViolation("no recovery", `a server did not start: ${error}`),
     );
+    if (getReplicationFactor(this.#setup) > 1 && this.#setup.action === undefined)
+      this.#damagedServer = this.#deployment.servers[0];
     if (this.#setup.action === "first retention") this.#deployment.retention = undefined;
     // A directory that is away misses deletes, and keeps their text until it has repeated them.
     this.#makesDeletes = !this.#setup.action?.endsWith("data directory");
@@ -215,6 +225,13 @@ class StorageRun {
     if (this.#setup.killChance > 0)
       this.#scheduleRandomly(2, () => random.pick(servers).running?.process.kill());
     this.#scheduleRandomly(1, () => this.#squeezeMemory());
+    this.#scheduleRandomly(10, () => this.#damageWal());
+    this.#env.onCheckpointStep = () => {
+      if (clock.ticksMs() > FAULT_PHASE_MS || random.chance(0.7)) return;
+      clock.after(random.int(0, 50), () =>
+        random.chance(0.4) ? this.#push() : this.#queryServer(),
+      );
+    };
     this.#deployment.onReady = () => void this.#queryServer();
     let isOperating = true;
     void this.#operate()
@@ -424,6 +441,31 @@ class StorageRun {
     clock.after(random.int(1, 1000), () => this.#queryServer());
   }
 
+  /** Flips a bit of a local file, or cuts it short. The index of a part is optional on every server. */
+  async #damageWal(): Promise<void> {
+    const { random, trace } = this.#env;
+    const server = random.pick(this.#deployment.withRole("ingester"));
+    const { disk, name } = server;
+    const listPaths = async (folder: string) =>
+      (await disk.list(folder)).map((file) => `${folder}/${file}`);
+    const checkpoint = await latestCheckpoint(disk);
+    const paths = [
+      ...(await listPaths(PARTS_FOLDER)),
+      ...(checkpoint ? await listPaths(checkpoint.name) : []),
+    ].filter((path) => path.endsWith(INDEX_SUFFIX) || server === this.#damagedServer);
+    const path = paths.length > 0 ? random.pick(paths) : undefined;
+    if (path === undefined || (await disk.size(path)) === 0) return;
+    trace?.(`${name} DAMAGED ${path}`);
+    this.#counts.damagedFiles++;
+    disk.corrupt(path, (bytes) => {
+      // The rest of a checkpoint's page is padding.
+      const offset = random.int(0, Math.max(1, bytes.findLastIndex(Boolean)));
+      return random.chance(0.3)
+        ? bytes.subarray(0, offset)
+        : bytes.with(offset, bytes[offset]! ^ 1);
+    });
+  }
+
   async #delete(): Promise<void> {
     const { clock, random } = this.#env;
     const { running } = random.pick(this.#deployment.withRole("querier"));
@@ -591,6 +633,9 @@ class StorageRun {
       if (passes * PASS_INTERVAL_MS > MAX_RECOVERY_MS)
         return this.#recordViolation("no recovery", this.#pendingWork()!);
       if (this.#setup.topology === "cron") void this.#deployment.compact();
+      // A replica that was already incomplete cannot know that the others have all its lines.
+      const { lifecycle } = this.#damagedServer?.running ?? {};
+      if (lifecycle?.losses?.current?.hasCopies === false) void lifecycle.acceptLoss();
       void this.#queryServer();
       await clock.advance(PASS_INTERVAL_MS);
     }
