@@ -1,8 +1,8 @@
 /**
  * The query engine's interface to index segments: optional files that describe the lines of stored
  * chunks in columns, so that queries can avoid reading the chunks. The rows of many chunks form a
- * row group, and lines with the same field layout share a "shape". An ingester keeps row groups of
- * its recent lines in memory, and offers them through `MemorySpan.indexed`.
+ * row group, and lines with the same field layout share a "shape". An ingester has row groups of
+ * its recent lines too, and offers them through `MemorySpan.indexed`.
  *
  * Results never depend on the index for correctness. The engine reads the text of any chunk, row
  * group or row that the index cannot describe.
@@ -36,12 +36,11 @@ export interface IndexedRows {
   readonly group: RowGroup;
   readonly firstRow: number;
   readonly rows: number;
-  /**
-   * The first and last timestamp, in Unix nanoseconds. In a run of an in-memory chunk, `maxTime`
-   * may be rounded up to a whole millisecond.
-   */
+  /** The first and last timestamp, in Unix nanoseconds. Those of an ingester's run may be wider. */
   readonly minTime: bigint;
   readonly maxTime: bigint;
+  /** Set if a scan needs all of these rows, and no other span has any of them. */
+  readonly isWhole?: boolean;
 }
 
 /**

@@ -265,7 +265,7 @@ export interface MemoryIndex {
 }
 
 /** A row group of an ingester's part. Its rows are sorted by the keys of their chunks. */
-export interface IndexedGroup extends Readonly<MsBounds> {
+export interface IndexedGroup extends Readonly<MsBounds>, Pick<IndexedRows, "minTime" | "maxTime"> {
   readonly group: RowGroup;
   readonly part: number;
   readonly firstKey: number;
@@ -284,7 +284,7 @@ export interface RunTable {
   readonly frames: Uint32Array;
 }
 
-/** A run of an ingester's part. It has the time bounds of its whole span. */
+/** A run of an ingester's part. It has the time bounds of its whole span or group. */
 export interface PartRun extends IndexedRows {
   readonly part: number;
   readonly frame: number;

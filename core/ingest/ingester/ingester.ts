@@ -56,9 +56,8 @@ import { Tailers } from "./tailers.ts";
 /** A replica that has answered in the owner's place indexes the stream for this long. */
 const STANDS_IN_FOR_MS = 5 * 60_000;
 /** A query of this many streams waits for the index of the newest parts, for at most this long. */
-const MANY_STREAMS = 256;
+const MANY_STREAMS = 32;
 const MAX_INDEX_WAIT_MS = 2000;
-const MAX_AWAITED_PARTS = 4;
 /** With this many parts, queries no longer make smaller ones than a full buffer does. */
 const MAX_QUERIED_PARTS = 2048;
 
@@ -280,7 +279,11 @@ export class Ingester implements Pusher {
   }
 
   /** Has the rows of a query's streams sorted, and indexed if that is quicker than reading them. */
-  async prepareQuery(select: Select, streams: readonly Stream[]): Promise<SpanLister> {
+  async prepareQuery(
+    select: Select,
+    streams: readonly Stream[],
+    { usesColumns = true } = {},
+  ): Promise<SpanLister> {
     const { lines, indexer } = this;
     const { clock } = this.deps;
     const lister = new SpanLister(lines, select, streams, clock);
@@ -294,8 +297,9 @@ export class Ingester implements Pusher {
         lines.buffer.out.size >= minBytes &&
         this.#rejectReason === undefined &&
         FAST_PATHS.parts.take();
-      const indexed = isSealDue ? this.seal().then(() => indexer.update()) : indexer.update();
-      if (streams.length >= MANY_STREAMS && indexer.countWaiting() <= MAX_AWAITED_PARTS)
+      const sealed = isSealDue ? this.seal() : this.#sealing;
+      const indexed = sealed?.then(() => indexer.catchUp()) ?? indexer.catchUp();
+      if (indexed !== undefined && usesColumns && streams.length >= MANY_STREAMS)
         await waitAtMost({ clock, ms: MAX_INDEX_WAIT_MS }, indexed);
     }
     await lines.settle();

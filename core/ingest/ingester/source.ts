@@ -11,7 +11,14 @@ import { checkPassSize, filterPass } from "../../lib/labels/stream-pass.ts";
 import type { StreamId } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
 import { nsToMs, nsToMsCeil } from "../../model/time.ts";
-import type { LogSource, Select, Span, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
+import type {
+  LogSource,
+  ReadHints,
+  Select,
+  Span,
+  StreamSpans,
+  StreamVolume,
+} from "../../ports/log-source.ts";
 import {
   estimateVolume,
   roundToKb,
@@ -39,13 +46,18 @@ export class IngesterSource implements LogSource {
     this.#ingester = ingester;
   }
 
-  async streams(select: Select): Promise<StreamSpans[]> {
+  async streams(
+    select: Select,
+    { allowsRuns = false, groupFilter }: ReadHints = {},
+  ): Promise<StreamSpans[]> {
     const ingester = this.#ingester;
     const instance = ingester.find(select.tenant);
     if (instance === undefined) return [];
     const pacer = new Pacer(ingester.deps.clock, select.signal);
     const streams = selectStreams(instance, select);
-    const lister = await ingester.prepareQuery(select, streams);
+    const lister = await ingester.prepareQuery(select, streams, { usesColumns: allowsRuns });
+    if (groupFilter !== undefined)
+      await lister.search(groupFilter(new Set(instance.index.names())));
     const found: StreamSpans[] = [];
     // A chunk may be released while this loop yields. Its lines are not missed, because it is then in
     // the store, which is queried afterwards.

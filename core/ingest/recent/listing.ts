@@ -4,15 +4,18 @@
  */
 
 import { lowerBound } from "../../lib/bytes/lower-bound.ts";
+import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { maxBigInt, minBigInt } from "../../model/bigints.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { FAST_PATHS } from "../../model/fast-paths.ts";
+import { newScanStats } from "../../model/stats.ts";
 import { msToNs, nsToMsCeil, startOfMs } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type {
   BlockHandle,
   ChunkHistory,
+  GroupFilter,
   IndexedGroup,
   InMemoryBlock,
   MemoryIndex,
@@ -21,6 +24,7 @@ import type {
   Select,
   SpanData,
 } from "../../ports/log-source.ts";
+import { countRows } from "../../storage/segment/row-set.ts";
 import { createInMemoryHandle, MAX_SPARSE_FRACTION } from "../../storage/store/open-span.ts";
 import type { PlannedChunk } from "./planned-chunk.ts";
 import type { RecentLines } from "./recent-lines.ts";
@@ -32,6 +36,7 @@ const SPAN_BYTES = 450;
 const SELECTION_BYTES = 600;
 /** More selected chunks than this are never a narrow selection. */
 const MAX_NARROW_CHUNKS = 512;
+const CONCURRENT_SEARCHES = 32;
 
 type SelectedStreams = readonly { readonly chunks: readonly PlannedChunk[] }[];
 
@@ -66,17 +71,50 @@ export class SpanLister {
   /** Returns undefined unless the chunk overlaps the query's time range. */
   createSpan(chunk: PlannedChunk): MemorySpan | undefined {
     const { from, through, memory } = this.#select;
-    if (chunk.maxTime < from || chunk.minTime >= through) return undefined;
+    const listing = this.#getListing();
+    const isInside = chunk.firstMs > listing.firstMs && chunk.lastMs < listing.lastMs;
+    if (!isInside && (chunk.maxTime < from || chunk.minTime >= through)) return undefined;
+    const textFraction = listing.estimateTextFraction(chunk);
+    if (textFraction === 0 && listing.matchingKeys?.has(chunk.key) === false) return undefined;
     memory?.reserve(SPAN_BYTES);
-    // The chunk's newest rows must be in the view.
+    return new ChunkSpan(chunk, listing, textFraction);
+  }
+
+  /** Has the chunks left out that are wholly indexed, and in which the search finds no row. */
+  async search(searchGroup: ReturnType<GroupFilter>): Promise<void> {
+    const listing = this.#getListing();
+    const { signal, stats = newScanStats() } = this.#select;
+    const keys = new Set<number>();
+    const addKeys = async ({ group, listRuns }: IndexedGroup) => {
+      const found = await searchGroup(group);
+      if (found === "unreadable" || found === "none") return found;
+      const runs = await listRuns({ stats, signal });
+      for (let run = 0; run < runs.keys.length; run++)
+        if (countRows(found, runs.firstRows[run]!, runs.firstRows[run + 1]!) > 0)
+          keys.add(runs.keys[run]!);
+    };
+    const groups = listing.groups.filter(
+      ({ firstMs, lastMs }) => lastMs >= listing.firstMs && firstMs <= listing.lastMs,
+    );
+    // After a failure all chunks are listed, and the scan deals with the index.
+    const results = await mapConcurrent(groups, CONCURRENT_SEARCHES, (group) =>
+      addKeys(group).catch(() => "unreadable"),
+    );
+    if (!results.includes("unreadable")) listing.matchingKeys = keys;
+  }
+
+  /** The newest rows of every chunk must be in the view. */
+  #getListing(): Listing {
     if (this.#listing?.lastBuffer !== this.#lines.buffer)
       this.#listing = new Listing(this.#lines, this.#select, this.usesIndex, this.#clock);
-    return new ChunkSpan(chunk, this.#listing);
+    return this.#listing;
   }
 }
 
 class Listing {
   readonly lastBuffer: RowBuffer;
+  /** If set, the indexed rows of other chunks cannot match the query. */
+  matchingKeys: ReadonlySet<number> | undefined;
   readonly select: Select;
   readonly groups: readonly IndexedGroup[];
   readonly firstMs: number;
@@ -104,7 +142,7 @@ class Listing {
   }
 
   /** Estimates which fraction of a chunk's rows the indexes lack. It is 0 only if they have all. */
-  estimateTextFraction({ firstPart, lastPart }: PlannedChunk, firstIndexedPart: number): number {
+  estimateTextFraction({ firstPart, lastPart, firstIndexedPart }: PlannedChunk): number {
     let count = Math.max(0, Math.min(firstIndexedPart, lastPart + 1) - firstPart);
     const first = Math.max(firstPart, firstIndexedPart);
     const parts = this.#textParts;
@@ -181,7 +219,7 @@ class ChunkSpan implements MemorySpan, MemoryIndex {
   readonly #listing: Listing;
   #isSelectionReserved = false;
 
-  constructor(chunk: PlannedChunk, listing: Listing) {
+  constructor(chunk: PlannedChunk, listing: Listing, textFraction: number) {
     chunk.history ??= { lateAppends: 0, maxLateMs: 0, storedAs: chunk.storedAs };
     this.minTime = chunk.minTime;
     this.maxTime = chunk.maxTime;
@@ -190,7 +228,7 @@ class ChunkSpan implements MemorySpan, MemoryIndex {
     this.rows = chunk.rows;
     this.lateAppends = chunk.history.lateAppends;
     this.firstIndexedPart = chunk.firstIndexedPart;
-    this.#textFraction = listing.estimateTextFraction(chunk, chunk.firstIndexedPart);
+    this.#textFraction = textFraction;
     this.#chunk = chunk;
     this.#listing = listing;
   }

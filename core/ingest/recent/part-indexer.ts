@@ -4,12 +4,14 @@
  */
 
 import { type CacheRegion, MemoryCache } from "../../lib/cache/cache.ts";
+import { deferred } from "../../lib/concurrency/deferred.ts";
 import type { MemoryHolder, MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import { newScanStats } from "../../model/stats.ts";
 import type { Tenant } from "../../model/tenant.ts";
+import { msToNs, startOfMs } from "../../model/time.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { IndexedGroup } from "../../ports/log-source.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
@@ -35,6 +37,7 @@ const QUERIED_FOR_MS = 5 * 60_000;
 const UNQUERIED_DELAY_MS = 5000;
 /** After memory or the disk ran short, nothing is built for this long. */
 const BACKOFF_MS = 30_000;
+const NEWEST_PARTS = 2;
 const MAX_CACHE_BYTES = 128 << 20;
 const CACHE_FRACTION = 1 / 2;
 
@@ -58,6 +61,7 @@ export class PartIndexer {
   #builds = 0;
   #isStopped = false;
   #updating: Promise<void> | undefined;
+  #caughtUp: ReturnType<typeof deferred<void>> | undefined;
 
   constructor(lines: RecentLines, deps: PartIndexerDeps) {
     const { memory, cache = new MemoryCache() } = deps;
@@ -81,9 +85,14 @@ export class PartIndexer {
     return this.#updating;
   }
 
-  countWaiting(): number {
-    const isWaiting = (part: Part) => !part.index && this.#seenMs.get(part) !== Infinity;
-    return this.#lines.parts.filter(isWaiting).length;
+  /** Like `update`, but resolves as soon as the newest parts are indexed, unless they are already. */
+  catchUp(): Promise<void> | undefined {
+    if (this.#lines.parts.slice(-NEWEST_PARTS).every(({ index }) => index)) {
+      void this.update();
+      return undefined;
+    }
+    const { promise } = (this.#caughtUp ??= deferred<void>());
+    return Promise.race([this.update(), promise]);
   }
 
   /** Resolves when nothing is written any more. */
@@ -109,6 +118,10 @@ export class PartIndexer {
   async #update(): Promise<void> {
     const { clock, logger } = this.#deps;
     for (let part = this.#findDue(); part !== undefined; part = this.#findDue()) {
+      if (!this.#lines.parts.slice(-NEWEST_PARTS).includes(part)) {
+        this.#caughtUp?.resolve();
+        this.#caughtUp = undefined;
+      }
       try {
         part.index = await this.#build(part);
         if (part.lostFrames.size > 0) part.index = undefined;
@@ -203,6 +216,8 @@ export class PartIndexer {
       };
       getOrInsert(groups, tenant, () => []).push({
         ...bounds,
+        minTime: startOfMs(bounds.firstMs),
+        maxTime: msToNs(bounds.lastMs),
         part: part.number,
         group: segment.groups[number]!,
         listRuns: (access) => segment.sections.loadCached(`runs ${number}`, access, load),

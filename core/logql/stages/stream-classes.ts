@@ -40,10 +40,13 @@ export class StreamClasses<State> {
 
   /** Returns the state of the stream's class. */
   get(stream: StreamId): State {
-    if (this.#inspectedNames !== "all") return this.#findByLabels(stream, this.#inspectedNames);
+    const names = this.#inspectedNames;
+    // An ingester's stream comes again for each of its parts, and its labels are seldom in the CPU's cache.
+    if (names !== "all" && (names.size === 0 || !stream.ownsLabels))
+      return this.#findByLabels(stream, names);
     let state = this.#byStream.get(stream);
     if (state === undefined) {
-      state = this.#createState(stream);
+      state = names === "all" ? this.#createState(stream) : this.#findByLabels(stream, names);
       this.#byStream.set(stream, state);
     }
     return state;

@@ -90,14 +90,16 @@ export function selectRows(
     const target = targets[runIndex]!;
     let first = run.firstRow;
     let end = first + run.rows;
-    if (timestamps !== undefined && rangeMs !== undefined && target.extent === undefined) {
-      first = findRow(run, timestamps, rangeMs.first);
-      end = findRow(run, timestamps, rangeMs.last + 1);
+    if (timestamps !== undefined && !run.isWhole) {
+      if (rangeMs !== undefined && target.extent === undefined) {
+        first = findRow(run, timestamps, rangeMs.first);
+        end = findRow(run, timestamps, rangeMs.last + 1);
+      }
+      if (startsInside(target, run))
+        first = findRow(run, timestamps, nsToMsCeil(target.extent!.low));
+      if (endsInside(target, run))
+        end = findRow(run, timestamps, nsToMsCeil(target.extent!.high) + 1);
     }
-    if (timestamps !== undefined && startsInside(target, run))
-      first = findRow(run, timestamps, nsToMsCeil(target.extent!.low));
-    if (timestamps !== undefined && endsInside(target, run))
-      end = findRow(run, timestamps, nsToMsCeil(target.extent!.high) + 1);
     bounds.push(listRows(possible, first, end, rows, bounds[runIndex]!));
   }
   const streams = targets.map(({ stream }) => stream);
@@ -122,8 +124,9 @@ export class RowMarker {
    * ascending order, the milliseconds within which a window begins or ends.
    */
   async mark(edgesMs: Float64Array, access: IndexAccess, pacer: Pacer) {
-    const { targets } = this.#candidates;
+    const { targets, runs } = this.#candidates;
     for (let runIndex = 0; runIndex < targets.length; runIndex++) {
+      if (edgesMs.length === 0 && runs[runIndex]!.isWhole) continue;
       const { span, overlaps } = targets[runIndex]!;
       if (span?.kind === "stored" && span.hasDeletes) {
         this.#markRange(runIndex, PENDING_DELETE, -Infinity, Infinity);

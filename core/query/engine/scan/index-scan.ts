@@ -406,7 +406,7 @@ class SearchUnitBuilder {
       const { chunk, span } = target;
       if (chunk !== undefined) addRun(variant, target, chunk);
       else if (span?.kind === "memory" && span.indexed?.groups.length)
-        variant.inParts.add(target, span.indexed);
+        variant.inParts.add(target, span);
     }
   }
 

@@ -7,45 +7,59 @@ import { lowerBound } from "../../../lib/bytes/lower-bound.ts";
 import { getOrInsert } from "../../../model/maps.ts";
 import { nsToMsCeil } from "../../../model/time.ts";
 import type { IndexAccess, RowSet } from "../../../ports/chunk-index.ts";
-import type { IndexedGroup, MemoryIndex, MsBounds, PartRun } from "../../../ports/log-source.ts";
+import type { IndexedGroup, MemorySpan, PartRun } from "../../../ports/log-source.ts";
 import { countRows } from "../../../storage/segment/row-set.ts";
 import type { ScanBounds, ScanTarget } from "../spans/scan-order.ts";
 import type { GroupRuns } from "./batch-rows.ts";
 
-/** A target, and the time in which its rows are needed. */
-interface KeyedTarget extends MsBounds {
-  readonly key: number;
-  readonly target: ScanTarget;
-  readonly firstIndexedPart: number;
+/** The numbers of a target: its key, the first part that counts, and the time in which it is needed. */
+const KEY = 0;
+const FIRST_PART = 1;
+const FIRST_MS = 2;
+const LAST_MS = 3;
+/** 1 if no other span may have its rows too. */
+const IS_ALONE = 4;
+const FIELDS = 5;
+
+/** Targets with their numbers side by side, so that a loop over 100,000 does not visit their objects. */
+interface TargetTable<Numbers extends ArrayLike<number> = Float64Array> {
+  readonly targets: ScanTarget[];
+  readonly numbers: Numbers;
 }
 
 /** The targets of one scan that are chunks of an ingester. */
 export class PartTargets {
-  readonly #rangeMs: MsBounds;
-  readonly #byListing = new Map<readonly IndexedGroup[], KeyedTarget[]>();
+  readonly #timeRange: ScanBounds;
+  readonly #byListing = new Map<readonly IndexedGroup[], TargetTable<number[]>>();
+  readonly #toFirstMs = createMsConverter();
+  readonly #toLastMs = createMsConverter();
 
   /** `timeRange` applies to the targets that have no `extent`. */
   constructor(timeRange: ScanBounds) {
-    this.#rangeMs = toMsBounds(timeRange);
+    this.#timeRange = timeRange;
   }
 
-  add(target: ScanTarget, { groups, key, firstIndexedPart }: MemoryIndex): void {
-    const { firstMs, lastMs } = target.extent ? toMsBounds(target.extent) : this.#rangeMs;
-    const keyed = { key, target, firstIndexedPart, firstMs, lastMs };
-    getOrInsert(this.#byListing, groups, () => []).push(keyed);
+  add(target: ScanTarget, { indexed, minTime, maxTime }: MemorySpan): void {
+    const { groups, key, firstIndexedPart } = indexed!;
+    const { low, high } = target.extent ?? this.#timeRange;
+    const { targets, numbers } = getOrInsert(this.#byListing, groups, createTable);
+    targets.push(target);
+    // The groups have no row of the chunk outside its span.
+    const firstMs = low <= minTime ? Number.NEGATIVE_INFINITY : this.#toFirstMs(low);
+    const lastMs = high >= maxTime ? Number.POSITIVE_INFINITY : this.#toLastMs(high);
+    numbers.push(key, firstIndexedPart, firstMs, lastMs, Number(target.overlaps === undefined));
   }
 
   /** Returns the groups that may have rows of some target. */
   listGroups(): PartRuns[] {
     const found: PartRuns[] = [];
-    for (const [groups, targets] of this.#byListing) {
-      targets.sort((a, b) => a.key - b.key);
-      const keys = Float64Array.from(targets, ({ key }) => key);
+    for (const [groups, unsorted] of this.#byListing) {
+      const { keys, ...table } = sortByKey(unsorted);
       for (const source of groups) {
         let first = lowerBound(keys, source.firstKey, 0, keys.length);
         const end = lowerBound(keys, source.lastKey + 1, first, keys.length);
-        while (first < end && !mayHaveRows(source, targets[first]!)) first++;
-        if (first < end) found.push(new PartRuns(source, targets, first, end));
+        while (first < end && !mayHaveRows(source, table.numbers, first)) first++;
+        if (first < end) found.push(new PartRuns(source, table, first, end));
       }
     }
     return found;
@@ -55,20 +69,21 @@ export class PartTargets {
 /** One group, and the targets whose keys are in its range. */
 export class PartRuns {
   readonly source: IndexedGroup;
-  readonly #targets: readonly KeyedTarget[];
+  readonly #table: TargetTable;
   readonly #first: number;
   readonly #end: number;
 
-  constructor(source: IndexedGroup, targets: readonly KeyedTarget[], first: number, end: number) {
+  constructor(source: IndexedGroup, table: TargetTable, first: number, end: number) {
     this.source = source;
-    this.#targets = targets;
+    this.#table = table;
     this.#first = first;
     this.#end = end;
   }
 
   get targets(): ScanTarget[] {
-    const inRange = this.#targets.slice(this.#first, this.#end);
-    return inRange.filter((keyed) => mayHaveRows(this.source, keyed)).map(({ target }) => target);
+    const { targets, numbers } = this.#table;
+    const inRange = targets.slice(this.#first, this.#end);
+    return inRange.filter((_, index) => mayHaveRows(this.source, numbers, this.#first + index));
   }
 
   /** Lists the targets' runs that have one of the rows. */
@@ -76,32 +91,71 @@ export class PartRuns {
     const { source } = this;
     const { group, part } = source;
     const { keys, firstRows, frames } = await source.listRuns(access);
+    const { targets: all, numbers } = this.#table;
     const targets: ScanTarget[] = [];
     const runs: PartRun[] = [];
     for (let position = this.#first, firstRun = 0; position < this.#end; position++) {
-      const keyed = this.#targets[position]!;
-      const { key, target } = keyed;
-      while (keys[firstRun]! < key) firstRun++;
-      if (keys[firstRun] !== key || !mayHaveRows(source, keyed)) continue;
-      const { minTime, maxTime } = target.span!;
-      for (let run = firstRun; keys[run] === key; run++) {
+      const offset = FIELDS * position;
+      const key = numbers[offset + KEY]!;
+      while (firstRun < keys.length && keys[firstRun]! < key) firstRun++;
+      for (let run = firstRun; run < keys.length && keys[run] === key; run++) {
         const firstRow = firstRows[run]!;
-        const end = firstRows[run + 1]!;
-        if (possible !== "all" && countRows(possible, firstRow, end) === 0) continue;
-        const frame = frames[run]!;
+        const rows = firstRows[run + 1]! - firstRow;
+        if (possible !== "all" && countRows(possible, firstRow, firstRow + rows) === 0) continue;
+        if (!mayHaveRows(source, numbers, position)) break;
+        const isWhole =
+          numbers[offset + FIRST_MS]! < source.firstMs &&
+          numbers[offset + LAST_MS]! > source.lastMs &&
+          numbers[offset + IS_ALONE] === 1;
+        const target = all[position]!;
+        const { minTime, maxTime } = isWhole ? source : target.span!;
         targets.push(target);
-        runs.push({ group, firstRow, rows: end - firstRow, minTime, maxTime, part, frame });
+        runs.push({ group, firstRow, rows, minTime, maxTime, isWhole, part, frame: frames[run]! });
       }
     }
     return { group, targets, runs };
   }
 }
 
-function mayHaveRows(source: IndexedGroup, target: KeyedTarget): boolean {
-  const overlaps = source.lastMs >= target.firstMs && source.firstMs <= target.lastMs;
-  return overlaps && source.part >= target.firstIndexedPart;
+function createTable(): TargetTable<number[]> {
+  return { targets: [], numbers: [] };
 }
 
-function toMsBounds({ low, high }: ScanBounds): MsBounds {
-  return { firstMs: nsToMsCeil(low), lastMs: nsToMsCeil(high) };
+function sortByKey(table: TargetTable<number[]>): TargetTable & { keys: Float64Array } {
+  const count = table.targets.length;
+  const keys = new Float64Array(count);
+  for (let index = 0; index < count; index++) keys[index] = table.numbers[FIELDS * index + KEY]!;
+  keys.sort();
+  const targets = table.targets.slice();
+  const numbers = new Float64Array(FIELDS * count);
+  // A chunk is in two targets if its middle is cached.
+  const placed = new Uint32Array(count);
+  for (let index = 0; index < count; index++) {
+    const first = lowerBound(keys, table.numbers[FIELDS * index + KEY]!, 0, count);
+    const position = first + placed[first]!++;
+    targets[position] = table.targets[index]!;
+    for (let field = 0; field < FIELDS; field++)
+      numbers[FIELDS * position + field] = table.numbers[FIELDS * index + field]!;
+  }
+  return { targets, numbers, keys };
+}
+
+function mayHaveRows(source: IndexedGroup, numbers: Float64Array, position: number): boolean {
+  const offset = FIELDS * position;
+  return (
+    source.lastMs >= numbers[offset + FIRST_MS]! &&
+    source.firstMs <= numbers[offset + LAST_MS]! &&
+    source.part >= numbers[offset + FIRST_PART]!
+  );
+}
+
+/** Most targets are cut at the same time, and dividing a BigInt is slow. */
+function createMsConverter(): (time: bigint) => number {
+  let last: bigint | undefined;
+  let lastMs = 0;
+  return (time) => {
+    if (time !== last) lastMs = nsToMsCeil(time);
+    last = time;
+    return lastMs;
+  };
 }
