@@ -10,7 +10,8 @@ import type { Ingester } from "./ingester.ts";
 /**
  * Counts the chunks, entries and uncompressed bytes of each matching stream. A chunk that is partly
  * inside the time range is prorated by its overlap. Unless `all` is set, chunks that are already in
- * the store's index are skipped, because the store counts them.
+ * the store's index are skipped, because the store counts them. Duplicates count until
+ * `ingester.lines.settle` has dropped them.
  */
 export function computeUnroundedVolume(
   ingester: Ingester,

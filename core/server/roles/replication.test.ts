@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { afterEach, test } from "node:test";
+import { byKey } from "../../ingest/recent/planned-chunk.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { configureFastPaths, takeFastPathUses } from "../../model/fast-paths.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
@@ -65,9 +66,7 @@ test("during a long flush, a replica adopts chunks before their owner has releas
   const ingesters = pods.members.map(({ running }) => running!.server.ingester!);
   const [chunks] = ingesters.map(({ ingester }) => {
     Object.assign(ingester.deps.settings, { flushBatchStreams: 3, concurrentFlushes: 1 });
-    const streams = [...ingester.find(SINGLE_TENANT)!.streams()];
-    const inFlushOrder = streams.sort((a, b) => a.hash32 - b.hash32);
-    return inFlushOrder.flatMap((stream) => stream.chunks);
+    return [...ingester.lines.chunks.values()].sort(byKey);
   });
   const flushed = Promise.all(ingesters.map(({ lifecycle }) => lifecycle.flusher.flush()));
   await pods.wait(120_000);

@@ -17,6 +17,7 @@ import { LEASE_PREFIX } from "../../storage/compactor/keys.ts";
 import { BucketDeleteRequests } from "../../storage/deletes/bucket-request-store.ts";
 import { IDENTITY_PREFIX } from "../../storage/store/identity.ts";
 import { listKeys } from "../../storage/store/objects/list-keys.ts";
+import { latestCheckpoint } from "../../storage/wal/checkpoint.ts";
 import { IDENTITY_FILE } from "../../storage/wal/identity-file.ts";
 import { queryLines } from "./testing/line-queries.ts";
 import { CODECS } from "./testing/padding-codecs.ts";
@@ -327,17 +328,29 @@ const WAL_LOSSES: Record<string, (disk: SimDisk) => unknown> = {
   "the checkpoint": (disk) => disk.remove("checkpoint.000000"),
   "the files of the checkpoint": (disk) =>
     disk.rename("checkpoint.000000/00000000", "checkpoint.000000/moved"),
-  "the content of the checkpoint": (disk) =>
-    disk.corrupt("checkpoint.000000/00000000", () => new Uint8Array()),
   "all its files": (disk) => disk.remove("checkpoint.000000").then(() => disk.remove(SEGMENT)),
 };
 
-for (const [lost, lose] of Object.entries(WAL_LOSSES)) {
+/** These happen after the unflushed line has moved from the log into a part. */
+const PART_LOSSES: Record<
+  string,
+  (disk: SimDisk, paths: { part: string; manifest: string }) => unknown
+> = {
+  "the content of the checkpoint": (disk, { manifest }) =>
+    disk.corrupt(manifest, () => new Uint8Array()),
+  "a part": (disk, { part }) => disk.remove(part),
+  "the end of a part": (disk, { part }) => disk.corrupt(part, (bytes) => bytes.slice(0, -1)),
+};
+
+for (const [lost, lose] of Object.entries({ ...WAL_LOSSES, ...PART_LOSSES })) {
   test(`queries fail after a WAL has lost ${lost}, until the loss is accepted`, async () => {
     const machine = await startUsed();
     await machine.start();
     assert.deepEqual(await machine.query(), machine.lines);
-    await lose(machine.disk);
+    const { ingester } = machine.ingester;
+    if (lost in PART_LOSSES) await machine.run(ingester.seal());
+    const manifest = `${(await latestCheckpoint(machine.disk))!.name}/00000000`;
+    await lose(machine.disk, { part: ingester.lines.parts[0]?.path ?? "", manifest });
     for (let start = 0; start < 3; start++) {
       await machine.start();
       await assert.rejects(machine.query(), LOSS);

@@ -76,7 +76,7 @@ test("analyze adds up the windows in which a log query reads many days", async (
   for (const direction of ["forward", "backward"]) {
     const params = { query: '{app="a"} |= "error"', ...range, direction, analyze: "true" };
     const text = (await explainLines(server, params)).join("\n");
-    assert.equal(text.match(/actual: 1 stream, 2 chunks/g)?.length, 1, text);
+    assert.equal(text.match(/actual: 1 stream, 1 chunk,/g)?.length, 1, text);
     assert.match(text, /100 lines in the time range, 25 after/);
   }
 });

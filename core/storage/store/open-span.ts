@@ -11,7 +11,7 @@
 
 import { release } from "../../lib/bytes/release.ts";
 import { createSymbolLookup, decodeSymbols } from "../../lib/bytes/symbols.ts";
-import type { Block } from "../../model/block.ts";
+import { type Block, lineBytes } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { addWarning, type ScanStats } from "../../model/stats.ts";
 import { nsToMs, nsToMsCeil } from "../../model/time.ts";
@@ -180,11 +180,12 @@ export function createInMemoryHandle(
 ): BlockHandle {
   const { minTime, maxTime, rows, bytes } = block;
   const read = () => {
+    const decoded = decodeEncodedBlock(block);
     if (stats !== undefined) {
       stats.headLines += rows;
-      stats.headBytes += bytes;
+      stats.headBytes += lineBytes(decoded);
     }
-    return decodeEncodedBlock(block);
+    return decoded;
   };
   return { minTime, maxTime, rows, bytes, read };
 }

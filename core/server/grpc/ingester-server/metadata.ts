@@ -95,6 +95,7 @@ export function serveIngesterMetadata(
     }),
     ...handleUnary(QUERIER.stats, async (request, call) => {
       const select = parseIndexRequest(request, call);
+      await ingester.lines.settle();
       if (!isLokitsQuerier(call)) return indexStats(volumesIncludingUploaded(select));
       if (request.wantsSizes)
         return { sizes: encodeSizes(computeUnroundedVolume(ingester, select)) };
@@ -104,6 +105,7 @@ export function serveIngesterMetadata(
     }),
     ...handleUnary(QUERIER.volume, async (request, call) => {
       const select = parseIndexRequest(request, call);
+      await ingester.lines.settle();
       const volumes = isLokitsQuerier(call)
         ? computeUnroundedVolume(ingester, select)
         : volumesIncludingUploaded(select);
