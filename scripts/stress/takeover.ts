@@ -1,7 +1,7 @@
 /**
- * Hands one disk from this checkout to Loki or an earlier release and back, with a kill before each
- * change. Every program must return every acknowledged line with its metadata. In the end, the
- * others must find all lines in the bucket alone.
+ * Hands one disk from this checkout to Loki or an earlier release after a clean stop, and back after a
+ * kill. Every program must return every acknowledged line with its metadata. In the end, the others
+ * must find all lines in the bucket alone.
  */
 import assert from "node:assert/strict";
 import { readdirSync, rmSync } from "node:fs";
@@ -10,7 +10,7 @@ import { until } from "../../adapters/runtime/bun/testing/until.ts";
 import type { Program, TestCluster } from "../../cmd/testing/cluster.ts";
 import { parseCheckpoint, parseSegmentNames } from "../../core/storage/wal/layout.ts";
 import { Loki } from "../bench/fleet/subjects.ts";
-import { expectOk, type PushStream, push, readGauge, runQuery } from "../harness/api.ts";
+import { expectOk, type PushStream, push, runQuery } from "../harness/api.ts";
 import { openCheckout } from "../harness/checkout.ts";
 import { Ledger } from "../harness/ledger.ts";
 import { defineScenario } from "../harness/scenario.ts";
@@ -23,10 +23,6 @@ const GROUPS = 20;
 const LINES_PER_PUSH = 5;
 const LINE_BYTES = 500;
 const METADATA_VALUES = 3;
-/** A spill needs about 10 rounds. */
-const MAX_ROUNDS = 100;
-/** Without a limit on memory, only the chunks of quiet streams are spilled. */
-const ROUND_PAUSE_MS = 1000;
 const SETTINGS = {
   ingester: { wal: { checkpoint_duration: "10s" } },
   // A key that only Loki 3 has gives lokits its defaults, so that all programs add the same labels.
@@ -56,8 +52,9 @@ export const scenario = defineScenario("disk", FLAGS, async (testbed, flags) => 
   }
 
   for (const [name, program] of others) {
-    await client.pushUntilSpilled();
     await client.pushAroundCheckpoint();
+    // The others cannot read this checkout's parts, so it must store their lines.
+    assert.equal(await server.end("all"), 0);
     await handOver(name, program);
     await client.pushAroundCheckpoint();
     await handOver("this checkout", current);
@@ -82,15 +79,6 @@ class Client {
   constructor(server: TestCluster, walFolder: string) {
     this.#server = server;
     this.#walFolder = walFolder;
-  }
-
-  async pushUntilSpilled(): Promise<void> {
-    const readSpilled = () => readGauge(this.#url, "lokits_ingester_spill_files_bytes");
-    for (let round = 0; !((await readSpilled()) > 0); round++) {
-      assert.ok(round < MAX_ROUNDS, "no chunk was spilled");
-      await this.#pushRound();
-      await Bun.sleep(ROUND_PAUSE_MS);
-    }
   }
 
   /** Leaves lines both in a checkpoint and in the segments after it. */
