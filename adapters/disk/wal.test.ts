@@ -2,31 +2,31 @@
  * Tests the write-ahead log on a real file system, including checkpoints and recovery from a
  * partial write.
  */
+
 import assert from "node:assert/strict";
 import { constants } from "node:fs";
 import { mkdtemp, readdir, readFile, readlink, realpath, truncate } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ByteWriter } from "../../core/lib/bytes/writer.ts";
 import { SimClock } from "../../core/sim/clock.ts";
 import { writeCheckpoint } from "../../core/storage/wal/checkpoint.ts";
-import { encodeSeries } from "../../core/storage/wal/record.ts";
 import { replay } from "../../core/storage/wal/replay.ts";
+import { encodeLokiRecord } from "../../core/storage/wal/testing/loki-records.ts";
 import { WalWriter } from "../../core/storage/wal/writer.ts";
 import { LocalWalDisk } from "./log-disk.ts";
 
 /** Encodes a record of about 50 kB. The tests tell records apart by their tenant. */
 function encodeRecord(tenant: string): Uint8Array {
-  const out = new ByteWriter();
   const labels = [["pad", "x".repeat(50_000)]] as const;
-  encodeSeries(out, { tenant, series: [{ ref: 1n, labels }] });
-  return out.take();
+  return encodeLokiRecord({ kind: "series", tenant, series: [{ ref: 1n, labels }] });
 }
 
 async function replayTenants(disk: LocalWalDisk) {
   const tenants: string[] = [];
-  const { torn, corrupt } = await replay(disk, ({ tenant }) => void tenants.push(tenant));
+  const { torn, corrupt } = await replay(disk, (record) => {
+    if (record.kind === "series") tenants.push(record.tenant);
+  });
   return { tenants, torn, corrupt };
 }
 
@@ -38,9 +38,7 @@ test("a log is written, rolled, checkpointed, truncated and read again", async (
   await Promise.all(["a", "b", "c"].map((tenant) => wal.log(encodeRecord(tenant))));
   // Replace segment 0, which holds a, b and c, with a checkpoint whose only record is named "abc".
   const through = await wal.roll();
-  const zeros = { fingerprint: 0n, to: 0n, entryCount: 3n, highestTime: 0n };
-  const lists = { labels: [], chunks: [], lastLine: new Uint8Array() };
-  await writeCheckpoint(disk, through, [{ kind: "checkpoint", tenant: "abc", ...zeros, ...lists }]);
+  await writeCheckpoint(disk, through, [encodeRecord("abc")]);
   await wal.truncate(through);
   await wal.log([encodeRecord("d"), encodeRecord("e")]);
   assert.deepEqual((await disk.list("")).sort(), ["00000001", "checkpoint.000000"]);

@@ -3,8 +3,6 @@ import assert from "node:assert/strict";
 import { cp, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { LocalWalDisk } from "../../adapters/disk/log-disk.ts";
-import { replay } from "../../core/storage/wal/replay.ts";
 import { ROUNDS } from "../../fixtures/stored/shared-rows/lines.ts";
 import { inFolder, lokits, startServer } from "../testing/process.ts";
 
@@ -16,11 +14,6 @@ const RANGE = ["--from=2025-06-10T00:00:00Z", "--to=2025-06-11T00:00:00Z", "--li
 const QUERY = ["query", '{app=~".+"}', "-o", "raw", ...RANGE];
 
 test("a killed server of 0.6.0 opens whole, and its stop stores every line", async () => {
-  let parts = 0;
-  await replay(new LocalWalDisk(join(FIXTURE, "wal")), (record) => {
-    if (record.kind === "checkpoint") parts += record.chunks.filter(({ isPart }) => isPart).length;
-  });
-  assert.ok(parts > 0, "the checkpoint has spilled parts");
   await inFolder(async (cwd) => {
     const assertWhole = async (...source: string[]) => {
       const { code, stdout, stderr } = await lokits([...QUERY, ...source], { cwd });

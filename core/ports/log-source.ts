@@ -9,7 +9,6 @@ import type { ChunkRef } from "../model/chunk-ref.ts";
 import type { DeleteRequest } from "../model/delete-request.ts";
 import type { Digest, Digests } from "../model/digests.ts";
 import type { Matcher } from "../model/matcher.ts";
-import type { ReadLease } from "../model/read-lease.ts";
 import type { ScanStats } from "../model/stats.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type {
@@ -56,11 +55,6 @@ export interface Select {
   readonly shards?: readonly string[];
   /** For `streams`: a source may omit those of other passes. */
   readonly pass?: StreamPass | undefined;
-  /**
-   * The returned blocks may use pooled buffers, and are valid only until this lease ends. Without a
-   * lease, they stay valid.
-   */
-  readonly lease?: ReadLease;
 }
 
 /** One of `count` disjoint parts of the streams; see core/lib/labels/stream-pass.ts. */

@@ -4,8 +4,6 @@
  */
 
 import { compressAsync, withBlockCompression } from "../../../adapters/runtime/bun/codecs.ts";
-import { takeSharedCopy } from "../../../core/lib/bytes/buffer-pool.ts";
-import { release } from "../../../core/lib/bytes/release.ts";
 import { type Codecs, ENCODINGS, type Encoding } from "../../../core/ports/codecs.ts";
 import { compressInBackground } from "../../platform/background.ts";
 
@@ -34,7 +32,7 @@ export function createCompactorCodecs(codecs: Codecs): Codecs {
  */
 export function createIngesterCodecs(codecs: Codecs): Codecs {
   return withOffload(withBlockCompression(codecs), (encoding, bytes, hard) =>
-    hard ? undefined : compressAsync(encoding, bytes)?.then(moveToSharedMemory),
+    hard ? undefined : compressAsync(encoding, bytes),
   );
 }
 
@@ -61,10 +59,4 @@ function withOffload(codecs: Codecs, offload: Offload): Codecs {
       return compressed.finally(() => pending--);
     },
   };
-}
-
-function moveToSharedMemory(bytes: Uint8Array): Uint8Array {
-  const copy = takeSharedCopy(bytes);
-  if (copy !== bytes) release(bytes);
-  return copy;
 }

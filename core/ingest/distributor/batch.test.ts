@@ -2,6 +2,7 @@
  * Compares a push whose streams share one batch with the same streams pushed one by one, in which
  * case each has all rows and symbols of its batch.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pushStream, type RowTuple, toRowTuples } from "../../../fixtures/push/rows.ts";
@@ -25,6 +26,7 @@ import { encodePush } from "../codec/encode-proto.ts";
 import { Ingester } from "../ingester/ingester.ts";
 import { IngesterLifecycle } from "../ingester/lifecycle.ts";
 import { DEFAULT_INGESTER } from "../ingester/settings.ts";
+import { readChunks } from "../ingester/testing/testbed.ts";
 import { Distributor } from "./distributor.ts";
 
 const NOW = new SimClock().now();
@@ -81,14 +83,8 @@ async function start(disk: SimDisk, limits: Limits) {
 }
 
 async function describeStreams(ingester: Ingester) {
-  const found = [];
-  for (const { labels, labelText, chunks } of ingester.instance(SINGLE_TENANT).streams()) {
-    for (const { builder, digests } of chunks) {
-      for (const { read } of builder.handles())
-        found.push([labelText, digests!.a, toRowTuples({ labels, labelText, rows: await read() })]);
-    }
-  }
-  return found;
+  const chunks = await readChunks(ingester);
+  return chunks.map(({ chunk, labelText, rows }) => [labelText, chunk.digests!.a, rows]);
 }
 
 async function ingest(pushes: readonly PushStream[][], limits: Limits, isJson: boolean) {

@@ -2,12 +2,14 @@
  * Tests that the distributor splits a fast stream into shards (streams with an extra label), and
  * the rate store, from which it learns how fast each stream is.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { TEST_CODECS } from "../../../fixtures/http/fakes.ts";
 import { pushStream, toRowTuples } from "../../../fixtures/push/rows.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
+import { sumRows } from "../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { Limits } from "../../model/limits.ts";
 import { checkTenant } from "../../model/tenant.ts";
@@ -205,9 +207,9 @@ function setup(overrides: Partial<Limits>): Harness {
     },
     entryCounts: () =>
       Object.fromEntries(
-        Array.from(ingester.instance(TENANT).streams(), ({ labelText, entryCount }) => [
+        Array.from(ingester.instance(TENANT).streams(), ({ labelText, chunks }) => [
           labelText,
-          entryCount,
+          sumRows(chunks),
         ]),
       ),
   };

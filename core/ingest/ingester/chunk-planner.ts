@@ -20,7 +20,7 @@ import type { Meter } from "../../ports/meter.ts";
 import { MAX_BLOCKS_WITHOUT_TARGET_SIZE } from "../../storage/chunk/layout.ts";
 import { ChunkDigests } from "../recent/chunk-digests.ts";
 import { measureRows, measureSharedSymbols } from "../recent/measure-rows.ts";
-import type { FlushReason } from "../recent/planned-chunk.ts";
+import { byKey, type FlushReason } from "../recent/planned-chunk.ts";
 import type { RecentLines } from "../recent/recent-lines.ts";
 import type { RecordWriter } from "../recent/row-buffer.ts";
 import type { Chunk, Stream } from "./active-stream.ts";
@@ -122,6 +122,22 @@ export class ChunkPlanner {
     this.#deps.onCreated(chunk);
   }
 
+  /** Of a stream's adopted chunks, only the newest and the small ones of late lines take further rows. */
+  reopen(stream: Stream): void {
+    const { chunks } = stream;
+    chunks.sort((a, b) => Number(a.maxTime - b.maxTime) || byKey(a, b));
+    const newest = chunks.at(-1)!;
+    stream.advance(newest.maxLow, newest.maxHigh);
+    for (const chunk of chunks.slice(0, -1)) {
+      const day = toDay(chunk.minTime);
+      const isLate =
+        chunk.maxTime < newest.maxTime - this.#lateWindow || wouldSpanTooLong(newest, chunk.minHigh);
+      const hasRoom = toDay(chunk.maxTime) === day && 2 * chunk.bytes < this.#getFullBytes(stream);
+      if (this.#deps.settings.acceptLateLines && isLate && hasRoom) chunk.lateDay = day;
+      else chunk.closed = true;
+    }
+  }
+
   #addRun(record: RecordWriter, chunk: Chunk, rows: RowRange, isInOrder: boolean, nowMs: number) {
     chunk.bytes += measureRows(rows) + (chunk.rows === 0 ? measureSharedSymbols(rows) : 0);
     chunk.rows += rows.end - rows.first;
@@ -157,7 +173,7 @@ export class ChunkPlanner {
     const isLate =
       times[row]! < stream.highestTime - this.#lateWindow ||
       (current !== undefined && wouldSpanTooLong(current, high));
-    return isLate ? Math.floor(nsToMs(times[row]!) / DAY_MS) : undefined;
+    return isLate ? toDay(times[row]!) : undefined;
   }
 
   /** Returns why the open chunk ends before a line that has reached `stream.nextCutMs`, if it does. */
@@ -175,6 +191,10 @@ export class ChunkPlanner {
     if (timeMs < findNext(syncPeriodMs, chunk.lastMs)) return undefined;
     return chunk.bytes > syncMinUtilization * this.#getFullBytes(stream) ? "synced" : undefined;
   }
+}
+
+function toDay(time: bigint): number {
+  return Math.floor(nsToMs(time) / DAY_MS);
 }
 
 function wouldSpanTooLong({ minHigh, maxHigh }: Chunk, high: number): boolean {

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { pushStream } from "../../../fixtures/push/rows.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
@@ -21,11 +22,13 @@ import { Buckets } from "../../storage/store/objects/buckets.ts";
 import { listKeys } from "../../storage/store/objects/list-keys.ts";
 import { IdentityFile } from "../../storage/wal/identity-file.ts";
 import { WalWriter } from "../../storage/wal/writer.ts";
-import { checkpoint } from "./checkpoints.ts";
+import { Checkpointer } from "./checkpointer.ts";
 import { Ingester } from "./ingester.ts";
+import { Recovery } from "./recovery.ts";
 import { DEFAULT_INGESTER } from "./settings.ts";
 import { StoreBinding } from "./store-binding.ts";
 import { type ReportedChunk, StoredLines } from "./stored-lines.ts";
+import { readChunks } from "./testing/testbed.ts";
 
 const START = 1_700_000_000_000_000_000n;
 const random = new Random(1);
@@ -56,7 +59,10 @@ async function createReplica({ period, objects = new MemoryObjectStore(), ...set
   const flusher = ingester.createFlusher(storeBinding);
   const disk = new SimDisk();
   const wal = await WalWriter.open(disk, { ...deps, sync: "interval" });
-  ingester.useWal(wal);
+  const checkpointer = new Checkpointer({ ingester, disk, identity: undefined, losses: undefined });
+  const checkpoint = () => checkpointer.run(wal);
+  ingester.parts.disk = disk;
+  ingester.useWal({ wal, checkpoint });
   const instance = ingester.instance(SINGLE_TENANT);
   const getStream = () => [...instance.streams()][0]!;
   return {
@@ -66,6 +72,8 @@ async function createReplica({ period, objects = new MemoryObjectStore(), ...set
     ingester,
     flusher,
     storeBinding,
+    checkpoint,
+    isAllStored: () => ingester.listUnindexedChunks().length === 0,
     /** Each character is a line, whose position is its timestamp. A dot is a missed one. */
     async push(lines: string, app = "x") {
       const labels = createLabels({ app });
@@ -85,25 +93,23 @@ async function createReplica({ period, objects = new MemoryObjectStore(), ...set
         fingerprint,
         chunks: [chunk],
       } = getStream();
-      const content = { ...chunk!.builder.bounds(), a: chunk!.digests!.a, b: chunk!.digests!.b };
+      const { minTime, maxTime, digests } = chunk!;
+      const content = { minTime, maxTime, a: digests!.a, b: digests!.b };
       await flusher.flush();
       const ref = chunk!.storedAs!;
       return { ...content, fingerprint, ref, indexedMs: 0, index: storeBinding.describeIndex(ref) };
     },
     /** Returns the number of lines that are left to upload. */
     async subtract(report: ReportedChunk): Promise<number> {
-      const stream = getStream();
-      const due = { instance, stream, chunks: [...stream.chunks] };
+      const { chunk, rows } = (await readChunks(ingester))[0]!;
       const lines = new StoredLines({ ...deps, buckets, storeBinding, uploaded: { adopt() {} } });
-      await lines.subtract(due, [report], {
-        pacer: { step: () => undefined },
-        onStored: (_, chunk) => Object.assign(chunk, { indexed: true }),
-      });
-      return due.chunks.reduce((sum, { builder }) => sum + builder.rows, 0);
+      if ((await lines.findEqual(chunk, [report])) !== undefined) return 0;
+      const block = pushStream({}, rows).rows;
+      return ((await lines.findStoredRows(chunk))?.(block) ?? block).rows;
     },
     async countReplayed(): Promise<number> {
       const next = new Ingester(deps);
-      const recovery = next.createRecovery(next.createFlusher(buckets));
+      const recovery = new Recovery(next, next.createFlusher(buckets));
       await recovery.run(disk);
       return recovery.counts.entries;
     },
@@ -122,13 +128,11 @@ async function removeAll(objects: MemoryObjectStore, prefix: string): Promise<vo
   for (const key of await listKeys(objects, prefix)) await objects.delete(key);
 }
 
-test("a replica and its checkpoint keep exactly the lines that the stored chunk lacks", async () => {
+test("a replica uploads exactly the lines that the stored chunk lacks", async () => {
   const cases = { abc: 0, abcd: 0, "a.c": 1, aXc: 1, ab: 1, ".bc": 1, XYZ: 3, "...d": 3 };
   for (const [stored, left] of Object.entries(cases)) {
     const { replica, report } = await createPair(stored, "abc");
     assert.equal(await replica.subtract(report), left, stored);
-    await checkpoint(replica.ingester, replica.wal, replica.disk);
-    assert.equal(await replica.countReplayed(), left, stored);
   }
 });
 
@@ -180,19 +184,20 @@ test("a chunk is no evidence while the store is not the recorded one", async () 
 });
 
 test("the WAL keeps a chunk that is uploaded but not indexed", async () => {
-  const { ingester, wal, disk, flusher, objects, push, countReplayed } = await createReplica();
+  const { wal, checkpoint, isAllStored, flusher, objects, push, countReplayed } =
+    await createReplica();
   await push("a");
-  await flusher.sweep({ force: true, keepStreams: true });
+  await flusher.sweep({ force: true });
   await push("bc", "y");
   objects.faults.add({ op: "put", path: "index/*" });
-  await assert.rejects(flusher.sweep({ force: true, keepStreams: true }));
-  assert.equal(await wal.clear(() => ingester.prepareWalReset()), false);
-  await checkpoint(ingester, wal, disk);
+  await assert.rejects(flusher.sweep({ force: true }));
+  assert.equal(await wal.clear(isAllStored), false);
+  await checkpoint();
   assert.equal(await countReplayed(), 2);
 });
 
 test("a chunk does not count as indexed if the store was away during the upload", async () => {
-  const { ingester, flusher, objects, storeBinding, push } = await createReplica();
+  const { isAllStored, flusher, objects, storeBinding, push } = await createReplica();
   await push("a");
   const [idKey] = await listKeys(objects, IDENTITY_PREFIX);
   const put = objects.put.bind(objects);
@@ -203,36 +208,36 @@ test("a chunk does not count as indexed if the store was away during the upload"
     return await put(idKey!, new Uint8Array());
   };
   await assert.rejects(flusher.flush(), /the store changed/);
-  assert.equal(ingester.prepareWalReset(), false);
+  assert.equal(isAllStored(), false);
 });
 
 test("the WAL is not cleared while the rest of a chunk is unstored, or after it is closed", async () => {
   const { replica, report } = await createPair("ab", "abc");
   await replica.subtract(report);
-  assert.equal(replica.ingester.prepareWalReset(), false);
+  assert.equal(replica.isAllStored(), false);
   await replica.wal.close();
   assert.equal(await replica.wal.clear(() => true), false);
   assert.equal(await replica.countReplayed(), 3);
 });
 
 test("lines that follow a cleared WAL or a checkpoint are replayed", async () => {
-  const { ingester, wal, disk, flusher, push, countReplayed } = await createReplica();
+  const { wal, checkpoint, isAllStored, flusher, push, countReplayed } = await createReplica();
   await push("a");
-  await flusher.sweep({ force: true, keepStreams: true });
-  assert.equal(await wal.clear(() => ingester.prepareWalReset()), true);
+  await flusher.sweep({ force: true });
+  assert.equal(await wal.clear(isAllStored), true);
   await push(".b");
   assert.equal(await countReplayed(), 1);
-  await checkpoint(ingester, wal, disk);
+  await checkpoint();
   await push("..c");
   assert.equal(await countReplayed(), 2);
 });
 
 test("a failed checkpoint removes nothing", async () => {
   for (const op of ["write", "sync", "rename"]) {
-    const { ingester, wal, disk, push, countReplayed } = await createReplica();
+    const { checkpoint, disk, push, countReplayed } = await createReplica();
     await push("ab");
     disk.faults.add({ op, path: "checkpoint*" });
-    await assert.rejects(checkpoint(ingester, wal, disk));
+    await assert.rejects(checkpoint());
     assert.equal(await countReplayed(), 2, op);
   }
 });

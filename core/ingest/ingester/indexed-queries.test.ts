@@ -1,5 +1,5 @@
 /**
- * Tests that the ingester's in-memory index never changes a query's result. `Testbed` pushes the
+ * Tests that the ingester's index of its parts never changes a query's result. `Testbed` pushes the
  * same lines to two ingesters, only one of which indexes them, and compares their results.
  */
 import assert from "node:assert/strict";
@@ -13,7 +13,7 @@ import { createLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { configureFastPaths, takeFastPathUses } from "../../model/fast-paths.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import type { LogSource, ReadHints, Select } from "../../ports/log-source.ts";
+import type { LogSource } from "../../ports/log-source.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { NOOP_METER } from "../../ports/meter.ts";
 import { Querier } from "../../query/engine/querier.ts";
@@ -31,10 +31,7 @@ import { joinSources } from "../../storage/store/merged-source.ts";
 import { Ingester } from "./ingester.ts";
 import { DEFAULT_INGESTER } from "./settings.ts";
 import { IngesterSource } from "./source.ts";
-import { SpillFiles } from "./spill-files.ts";
 
-/** Longer than any wait of the index. */
-const LONG_WAIT_MS = 61_000;
 const IDS = ["5f2c91d07be34a68", "0a1b2c3d4e5f6071", "99e8d7c6b5a43210", "7c7c01fe23dc45ba"];
 /** These put timestamps on, next to and between the boundaries of windows. */
 const OFFSETS_NS = [0n, 0n, 1n, -1n, 501n, SECOND / 2n];
@@ -91,16 +88,12 @@ class Testbed {
   readonly disk = new SimDisk();
 
   constructor() {
-    this.#indexing.useSpillFiles(new SpillFiles(this.disk, this.#deps));
+    this.#indexing.parts.disk = this.disk;
   }
 
-  async spillText(): Promise<void> {
-    await this.#indexing.memory.relieve(0);
-  }
-
-  async spillIndex(): Promise<void> {
-    this.#indexing.deps.indexMemory!.evict(1);
-    await this.#indexing.liveIndex!.update();
+  async writeParts(): Promise<void> {
+    await this.#indexing.seal();
+    await this.#indexing.parts.writeParts();
   }
 
   async push(entries: ReturnType<typeof createEntry>[]): Promise<void> {
@@ -108,8 +101,9 @@ class Testbed {
   }
 
   async index(): Promise<void> {
-    await this.#deps.clock.advance(LONG_WAIT_MS);
-    await this.#indexing.liveIndex!.update();
+    await this.#indexing.seal();
+    this.#indexing.indexer!.noteQuery(SINGLE_TENANT);
+    await this.#indexing.indexer!.update();
   }
 
   /** Asserts equal results, and returns the statistics of the ingester that indexes. */
@@ -135,25 +129,25 @@ function createEntry(pod: number, time: bigint, id: string) {
   };
 }
 
-test("a search for an ID lists only the chunks that have it, or have unindexed lines", async () => {
+test("a search for an ID reads only the frames that have it, and the lines that are not indexed", async () => {
   const testbed = new Testbed();
-  await testbed.push(times(300, (pod) => createEntry(pod, EPOCH, IDS[pod === 280 ? 0 : 1]!)));
+  const entries = times(300, (pod) => createEntry(pod, EPOCH, IDS[pod === 280 ? 0 : 1]!));
+  // A frame then has six lines.
+  await testbed.push(entries.map((entry) => ({ ...entry, line: entry.line.padEnd(11_000) })));
   await testbed.index();
   await testbed.push([createEntry(7, EPOCH + SECOND, IDS[0]!)]);
   for (const query of [`{app="x"} |= "${IDS[0]}"`, `{app="x"} | trace_id="${IDS[0]}"`]) {
-    assert.equal((await testbed.compare(query, EPOCH, EPOCH + SECOND / 2n)).ingesterChunks, 1);
-    assert.equal((await testbed.compare(query, EPOCH, EPOCH + 2n * SECOND)).ingesterChunks, 2);
+    const { headLines } = await testbed.compare(query, EPOCH, EPOCH + 2n * SECOND);
+    assert.ok(headLines >= 2 && headLines <= 7, `${query}: ${headLines} lines`);
   }
 });
 
-test("a count is retried if a late line moves the rows whose text it needs", async () => {
+test("a count is right if a late line arrives between the listing and the read", async () => {
   const testbed = new Testbed();
   await testbed.push([createEntry(0, EPOCH + 2n * SECOND, IDS[0]!)]);
   await testbed.index();
-  let retries = 0;
-  const pushLateLine = async (_: Select, hints?: ReadHints) => {
-    if (hints?.directRuns) await testbed.push([createEntry(0, EPOCH + SECOND, IDS[1]!)]);
-    else retries++;
+  const pushLateLine = async () => {
+    await testbed.push([createEntry(0, EPOCH + SECOND, IDS[1]!)]);
     return [];
   };
   // The second source has no lines, and is asked after the ingester has listed its runs.
@@ -163,7 +157,6 @@ test("a count is retried if a late line moves the rows whose text it needs", asy
     EPOCH,
     EPOCH + 5n * SECOND,
   );
-  assert.equal(retries, 1);
 });
 
 test("a repeated count takes large chunks from the cache, and adds the many tiny ones once", async () => {
@@ -196,8 +189,7 @@ test("results equal those from text, for streams of all sizes with late and new 
         times(25, () => createEntry(drawPod(), drawTime(now - 12, now), random.pick(IDS))),
       );
       if (random.chance(0.7)) await testbed.index();
-      if (random.chance(0.4)) await testbed.spillText();
-      if (random.chance(0.4)) await testbed.spillIndex();
+      if (random.chance(0.4)) await testbed.writeParts();
       for (const query of QUERIES) {
         testbed.view = random.pick(VIEWS);
         const stats = await testbed.compare(
@@ -212,20 +204,8 @@ test("results equal those from text, for streams of all sizes with late and new 
   assert.ok(indexedLines > 500, `${indexedLines} lines came from the index`);
 });
 
-test("a log query over many small streams returns the lines of one that takes snapshots", async (t) => {
-  configureFastPaths("directRuns.cachedMinStreams=0");
-  t.after(() => configureFastPaths(""));
+test("a page of a log query over many small streams equals that from text", async () => {
   const queries = ['{app="x"}', '{app="x"} |= "id=5f"', ...QUERIES.slice(0, 4)];
-  let directSpans = 0;
-  const countDirectSpans = (source: LogSource): LogSource => ({
-    ...joinSources([source]),
-    async streams(select, hints) {
-      const streams = await source.streams(select, hints);
-      for (const { spans } of streams)
-        directSpans += spans.filter((span) => "directListing" in span).length;
-      return streams;
-    },
-  });
   for (let seed = 0; seed < Math.max(2, rounds(2)); seed++) {
     const random = new Random(seed);
     const testbed = new Testbed();
@@ -236,28 +216,24 @@ test("a log query over many small streams returns the lines of one that takes sn
         times(60, () => createEntry(random.int(0, 30), drawTime(now - 12, now), random.pick(IDS))),
       );
       if (random.chance(0.8)) await testbed.index();
-      if (random.chance(0.4)) await testbed.spillText();
+      if (random.chance(0.4)) await testbed.writeParts();
       for (const query of queries) {
-        const view = random.pick(VIEWS);
-        testbed.view = (source) => view(countDirectSpans(source));
+        testbed.view = random.pick(VIEWS);
         const page = { limit: random.int(1, 90), direction: random.pick(["forward", "backward"]) };
         await testbed.compare(query, drawTime(0, 8), drawTime(now - 2, now + 6), page);
       }
     }
   }
-  assert.ok(directSpans > 100, `${directSpans} spans`);
 });
 
-test("queries read the text if a file of the index is gone", async () => {
+test("queries read the text if a file of the index is gone, which is then built again", async () => {
   const testbed = new Testbed();
   await testbed.push(times(40, (n) => createEntry(n % 5, EPOCH + BigInt(n) * SECOND, IDS[n % 4]!)));
+  await testbed.writeParts();
   await testbed.index();
-  await testbed.spillIndex();
-  await testbed.disk.remove("spill/0.tmp");
-  for (const query of QUERIES) {
-    const stats = await testbed.compare(query, EPOCH + 10n * SECOND, EPOCH + 30n * SECOND);
-    if (query === COUNT_QUERY) assert.equal(stats.indexedLines, 0);
-  }
+  await testbed.disk.remove("parts/00000000.0.index");
+  for (const query of QUERIES) await testbed.compare(query, EPOCH + 10n * SECOND, EPOCH + 30n * SECOND);
+  assert.ok((await testbed.disk.size("parts/00000000.0.index")) > 0);
 });
 
 test("a log query that is read in time windows returns the lines of one that is not", async (t) => {
@@ -275,7 +251,7 @@ test("a log query that is read in time windows returns the lines of one that is 
         times(40, () => createEntry(random.int(0, 9), drawTime(now - 12, now), random.pick(IDS))),
       );
       if (random.chance(0.8)) await testbed.index();
-      if (random.chance(0.6)) await testbed.spillText();
+      if (random.chance(0.6)) await testbed.writeParts();
       for (const query of queries) {
         testbed.view = random.pick(VIEWS);
         const page = { limit: random.int(1, 30), direction: random.pick(["forward", "backward"]) };

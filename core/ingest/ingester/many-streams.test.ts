@@ -1,11 +1,11 @@
-/** Tests flush order, batching, yielding and measuring with very many streams. */
+/** Tests batching, yielding and memory with very many streams. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
-import { createLabels, labelValue, printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
@@ -113,23 +113,6 @@ test("a flush runs in batches, uploading the index and freeing memory after each
   assert.equal(countStreamsInMemory(), 0);
 });
 
-test("the least recently updated stream is flushed first", async () => {
-  const clock = new SimClock();
-  const stored: string[] = [];
-  const sink: ChunkSink = {
-    put: async ({ labels }) => void stored.push(labelValue(labels, "number")),
-    uploadIndex: async () => {},
-  };
-  const { lifecycle, push } = await setup(clock, sink);
-  await push([1, 2, 3]);
-  await clock.advance(1000);
-  await push([1]);
-  await clock.advance(1000);
-  await push([2, 4]);
-  await lifecycle.flush(1);
-  assert.deepEqual(stored, ["3", "1", "2", "4"]);
-});
-
 test("a slow flush reports its progress and continues", async () => {
   const clock = new SimClock();
   let unblock = () => {};
@@ -192,53 +175,41 @@ test("a slow checkpoint delays no upload, and those that wait for it are written
   assert.deepEqual({ finished, checkpoints }, { finished: 3, checkpoints: 2 });
 });
 
-test("pushes wait for a spill only if the lines exceed their minimum room", async () => {
-  const budget = new MemoryBudget(16 << 20);
+test("streams count against the memory budget until they are stored", async () => {
   const sink = { put: async () => {}, uploadIndex: async () => {} };
-  const { ingester, push } = await setup(new SimClock(), sink, new SimDisk(), {
-    memoryBudget: budget,
-  });
-  const { memory } = ingester;
-  await push(numberRange(0, 2000));
-  await memory.idle;
-  budget.holder("untracked").createReservation().forceReserve(budget.capacityBytes);
-  const spilling = memory.relieve(0);
-  assert.ok(memory.holder.availableBytes < 0);
-  assert.equal(memory.isFull, false);
-  memory.reserve(memory.holder.maxBytes / 4);
-  assert.equal(memory.isFull, true);
-  void memory.relieve();
-  assert.equal(memory.isFull, false, "the estimate is corrected during the spill");
-  await spilling;
-});
-
-test("a line of a known stream reserves about what it adds", async () => {
-  const clock = new SimClock();
-  const sink = { put: async () => {}, uploadIndex: async () => {} };
-  const { ingester, push } = await setup(clock, sink, new SimDisk(), {
+  const { ingester, lifecycle, push } = await setup(new SimClock(), sink, new SimDisk(), {
     memoryBudget: new MemoryBudget(256 << 20),
   });
-  const { memory } = ingester;
-  const measure = () => {
-    memory.measure();
-    return memory.holder.availableBytes;
+  const { holder } = ingester.memory;
+  await push(numberRange(0, STREAMS));
+  assert.ok(holder.usedBytes > 1000 * STREAMS, `${holder.usedBytes} bytes`);
+  await lifecycle.flusher.flush();
+  assert.ok(holder.usedBytes < 10 * STREAMS, `${holder.usedBytes} bytes`);
+});
+
+test("more streams than fit into memory are refused while the store is down", async () => {
+  const clock = new SimClock();
+  const sink = { put: () => Promise.reject(new Error("down")), uploadIndex: async () => {} };
+  const { ingester, push } = await setup(clock, sink, new SimDisk(), {
+    memoryBudget: new MemoryBudget(2 << 20),
+  });
+  const pushAll = async () => {
+    for (let first = 0; first < STREAMS; first += 50) await push(numberRange(first, first + 50));
   };
-  await push(numberRange(0, 100));
-  const before = measure();
-  for (let round = 0; round < 50; round++) {
-    await clock.advance(1);
-    await push(numberRange(0, 100));
-  }
-  const reserved = before - memory.holder.availableBytes;
-  const added = before - measure();
-  assert.ok(reserved >= added / 2 && reserved <= 2 * added, `${reserved} for ${added}`);
+  let isRefused = false;
+  const refused = assert.rejects(pushAll(), /Unavailable: .* memory limit/);
+  void Promise.allSettled([refused]).then(() => (isRefused = true));
+  while (!isRefused) await clock.advance(100);
+  await refused;
+  const { usedBytes, maxBytes } = ingester.memory.holder;
+  assert.ok(usedBytes < 1.2 * maxBytes, `${usedBytes} of ${maxBytes} bytes`);
 });
 
 test("checkpoints and flushes yield every few milliseconds", async () => {
   for (const work of ["checkpoint", "flush"]) {
     const clock = new BusyClock();
     const disk = new SimDisk({ seed: 1 });
-    const { lifecycle, push } = await setup(
+    const { ingester, lifecycle, push } = await setup(
       clock,
       { put: async () => {}, uploadIndex: async () => {} },
       disk,
@@ -247,53 +218,10 @@ test("checkpoints and flushes yield every few milliseconds", async () => {
     clock.resetMeasurements();
     if (work === "flush") await lifecycle.flush(1);
     else {
-      await clock.advance(DEFAULT_INGESTER.wal.checkpointDurationMs);
-      // The checkpoint has only begun, and stopping waits for it.
-      clock.resetMeasurements();
-      await lifecycle.stop({ flush: false });
+      await ingester.seal();
       assert.ok((await disk.list("")).includes("checkpoint.000000"));
     }
     assert.ok(clock.yields >= 10, `${work}: ${clock.yields} turns`);
     assert.ok(clock.longestMs < 10, `${work}: ${clock.longestMs} ms without a turn`);
   }
-});
-
-test("routine measurements of memory become rarer as the streams increase", async () => {
-  const clock = new SimClock();
-  const { ingester, push } = await setup(clock, {
-    put: async () => {},
-    uploadIndex: async () => {},
-  });
-  const { memory } = ingester;
-  const measure = memory.measure.bind(memory);
-  let measurements = 0;
-  memory.measure = () => {
-    measurements++;
-    return measure();
-  };
-  const countMeasurements = async (work: () => unknown) => {
-    const before = measurements;
-    await work();
-    return measurements - before;
-  };
-  const sweepAndCheck = async () => {
-    memory.refresh();
-    await memory.check();
-  };
-
-  await push(numberRange(0, STREAMS));
-  await sweepAndCheck();
-  assert.equal(await countMeasurements(sweepAndCheck), 2);
-
-  await push(numberRange(STREAMS, 3 * STREAMS));
-  await memory.relieve();
-  assert.equal(await countMeasurements(sweepAndCheck), 0);
-  await clock.advance(2500);
-  assert.equal(await countMeasurements(sweepAndCheck), 0);
-  await clock.advance(1000);
-  assert.equal(await countMeasurements(sweepAndCheck), 2);
-
-  // A disk that is short of space does not wait for the interval.
-  memory.reclaimSoon();
-  assert.equal(await countMeasurements(() => memory.check()), 1);
 });

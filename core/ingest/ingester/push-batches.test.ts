@@ -1,9 +1,10 @@
 /**
  * Tests that a push split into batches yields, but is stored and acknowledged like a single batch.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { toRowTuples } from "../../../fixtures/push/rows.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
@@ -17,11 +18,11 @@ import { blockOf } from "../../query/engine/scan/memory-scanner.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SimDisk } from "../../sim/disk.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
-import { getRowPairs, pairsToStrings } from "../../storage/chunk/deduplicate.ts";
 import { Ingester } from "./ingester.ts";
 import { IngesterLifecycle } from "./lifecycle.ts";
-import { splitPush } from "./push.ts";
+import { splitPush } from "./push-batches.ts";
 import { DEFAULT_INGESTER } from "./settings.ts";
+import { readChunks } from "./testing/testbed.ts";
 
 const ROWS = 40_000;
 const START = new SimClock().now();
@@ -83,19 +84,11 @@ function createStream(
   return { labels, labelText: printLabels(labels), rows };
 }
 
-function formatEntries(rows: PushStream["rows"]): string[] {
-  return Array.from({ length: rows.rows }, (_, row) => {
-    const line = fromUtf8(rows.text, rows.starts[row]!, rows.ends[row]!);
-    return `${rows.times[row]} ${line} ${pairsToStrings(getRowPairs(rows.metadata, row))}`;
-  });
-}
+const formatEntries = (rows: PushStream["rows"]) =>
+  toRowTuples({ labels: [], labelText: "", rows });
 
-async function readEntries(ingester: Ingester): Promise<string[]> {
-  const entries: string[][] = [];
-  for (const { chunks } of ingester.find(SINGLE_TENANT)?.streams() ?? [])
-    for (const { builder } of chunks)
-      for (const handle of builder.handles()) entries.push(formatEntries(await handle.read()));
-  return entries.flat();
+async function readEntries(ingester: Ingester) {
+  return (await readChunks(ingester)).flatMap(({ rows }) => rows);
 }
 
 test("batches contain every row once, in order, without excess symbols", () => {
@@ -118,7 +111,7 @@ test("a replay has every line once after a checkpoint between batches", async ()
   let countAtYield = 0;
   clock.onYield = async () => {
     countAtYield = (await readEntries(ingester)).length;
-    await clock.advance(DEFAULT_INGESTER.wal.checkpointDurationMs);
+    await ingester.seal();
   };
   await push(pushed);
   assert.ok(countAtYield > 0 && countAtYield < ROWS, `${countAtYield} lines at the first turn`);
@@ -196,6 +189,5 @@ test("a duplicate at a batch boundary is dropped", async () => {
   // Each entry is repeated three times, so that a batch fills up between two copies.
   const getTripletIndex = (row: number) => Math.floor(row / 3);
   await push(createStream((row) => START + BigInt(getTripletIndex(row)), getTripletIndex));
-  const [stream] = ingester.find(SINGLE_TENANT)!.streams();
-  assert.equal(stream!.entryCount, Math.ceil(ROWS / 3));
+  assert.equal((await readEntries(ingester)).length, Math.ceil(ROWS / 3));
 });

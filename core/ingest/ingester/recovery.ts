@@ -46,6 +46,7 @@ export class Recovery {
   readonly #partDamage: Damage[] = [];
   #entries = 0;
   #hasParts = false;
+  #hasUndeclaredRows = false;
 
   constructor(ingester: Ingester, flusher: Flusher) {
     this.#ingester = ingester;
@@ -90,7 +91,7 @@ export class Recovery {
     manifest: PartListing,
     options: RecoveryOptions,
   ): Promise<void> {
-    const { lines, deps } = this.#ingester;
+    const { lines, planner, deps } = this.#ingester;
     const onDamage = (damage: Damage) => {
       this.#partDamage.push(damage);
       options.onDamage?.(damage);
@@ -102,10 +103,12 @@ export class Recovery {
       lines.reserveKey(opened.highestCounter);
     }
     lines.restoreParts(parts, (manifest.parts.at(-1)?.number ?? -1) + 1);
-    // A part still names a chunk whose rows were all lost to damage.
+    // Damage may have left a chunk with a declaration and no row, or with rows and no declaration.
     for (const { key, rows } of lines.chunks.values()) if (rows === 0) lines.chunks.delete(key);
+    if (this.#hasUndeclaredRows && this.#partDamage.length === 0)
+      onDamage({ kind: "corrupt", segment: "parts", offset: 0, what: "rows have no stream" });
     const streams = new Set(Array.from(lines.chunks.values(), ({ stream }) => stream));
-    for (const stream of streams) this.#reopenNewest(stream);
+    for (const stream of streams) planner.reopen(stream);
     // A reader of the directory learns of damage as of any other, and goes on without those rows.
     lines.onLoss ??= async () =>
       onDamage({ kind: "corrupt", segment: "parts", offset: 0, what: "a frame is damaged" });
@@ -125,6 +128,7 @@ export class Recovery {
     }
     for (const { key, rows, bytes, minTime, maxTime } of shares) {
       const chunk = lines.chunks.get(key);
+      this.#hasUndeclaredRows ||= chunk === undefined;
       if (chunk === undefined) continue;
       if (chunk.rows === 0) planner.adopt(chunk);
       chunk.rows += rows;
@@ -133,15 +137,6 @@ export class Recovery {
       chunk.coverTime(maxTime);
       chunk.addPart(part.number);
       this.#entries += rows;
-    }
-  }
-
-  /** Only the chunk with the stream's newest line takes further ones. */
-  #reopenNewest(stream: Stream): void {
-    stream.chunks.sort((a, b) => Number(a.maxTime - b.maxTime) || byKey(a, b));
-    for (const chunk of stream.chunks) {
-      chunk.closed = chunk !== stream.chunks.at(-1);
-      stream.advance(chunk.maxLow, chunk.maxHigh);
     }
   }
 

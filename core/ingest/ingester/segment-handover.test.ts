@@ -1,4 +1,4 @@
-/** Tests that a flushed chunk stays in the in-memory index until its stored segment takes over. */
+/** Tests that a flushed chunk stays in its indexed part until its stored segment takes over. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rowsToBlock } from "../../../fixtures/chunk/rows.ts";
@@ -15,9 +15,9 @@ import { SIM_SCHEMA } from "../../sim/schema.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { Bucket } from "../../storage/store/bucket.ts";
 import { type StartBuild, startInlineBuild } from "../../storage/store/segments/build.ts";
-import type { FlushOptions } from "./flush.ts";
 import { Ingester } from "./ingester.ts";
 import { DEFAULT_INGESTER } from "./settings.ts";
+import type { FlushOptions } from "./sweep.ts";
 
 /** Stores and indexes one chunk, whose segment is not finished until `built` settles. */
 async function flushWithStalledBuild() {
@@ -48,17 +48,19 @@ async function flushWithStalledBuild() {
   const rows = rowsToBlock([[clock.now(), "line"]]);
   await ingester.push(SINGLE_TENANT, [{ labels, labelText: printLabels(labels), rows }]);
   await clock.advance(61_000);
-  await ingester.liveIndex!.update();
+  await ingester.seal();
+  ingester.indexer!.noteQuery(SINGLE_TENANT);
+  await ingester.indexer!.update();
   const flusher = ingester.createFlusher(bucket);
   const countChunksAfterSweep = async (options?: FlushOptions) => {
     await flusher.sweep(options);
-    return [...ingester.instances().chunks()].length;
+    return ingester.lines.chunks.size;
   };
   assert.equal(await countChunksAfterSweep({ uploadIndex: true }), 1);
-  assert.ok([...ingester.instances().chunks()][0]!.indexed);
+  assert.ok([...ingester.lines.chunks.values()][0]!.indexed);
   await clock.advance(30_000);
   assert.equal(await countChunksAfterSweep(), 1);
-  return { clock, bucket, ingester, built, countChunksAfterSweep };
+  return { clock, bucket, built, countChunksAfterSweep };
 }
 
 test("a flushed chunk is released once its segment is written, or has failed", async () => {
@@ -78,10 +80,9 @@ test("it waits for a minute at most", async () => {
   assert.equal(await countChunksAfterSweep(), 0);
 });
 
-test("it does not wait in a forced or urgent sweep, or after a delete request", async () => {
-  for (const options of [{ force: true }, { isUrgent: true }, undefined]) {
-    const { ingester, countChunksAfterSweep } = await flushWithStalledBuild();
-    if (options === undefined) ingester.purgeStoredLines(SINGLE_TENANT);
+test("it does not wait in a forced or urgent sweep", async () => {
+  for (const options of [{ force: true }, { isUrgent: true }]) {
+    const { countChunksAfterSweep } = await flushWithStalledBuild();
     assert.equal(await countChunksAfterSweep(options), 0);
   }
 });

@@ -1,6 +1,6 @@
 /**
- * Tests that an ingester with little memory loses no lines while its object store is down: it moves
- * (spills) waiting chunks to its disk, and rejects pushes when that is no longer possible.
+ * Tests that an ingester with little memory loses no lines while its object store is down: it keeps
+ * them in parts on its disk, and rejects pushes when that is no longer possible.
  * `Machine` is a server with a simulated clock, disk and store.
  */
 
@@ -12,6 +12,7 @@ import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { NOOP_METER } from "../../ports/meter.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
+import { BASE62, randomText } from "../../storage/segment/testing/random-text.ts";
 import { IngesterSource } from "./source.ts";
 
 const MEMORY_BYTES = 256 << 10;
@@ -38,10 +39,7 @@ async function setUp({ diskBytes = 1 << 30, isStoreDown = true, settings = {} } 
   /** Pushes one line per second, out of order, to three streams. */
   async function pushLines(count: number): Promise<void> {
     for (let index = 0; index < count; index++) {
-      const entry: [number, string] = [
-        random.int(0, 1000),
-        `${acknowledged.length}`.padEnd(LINE_BYTES, "."),
-      ];
+      const entry: [number, string] = [random.int(0, 1000), randomText(random, BASE62, LINE_BYTES)];
       const push = machine.push({ app: "x", pod: `${index % 3}` }, [entry]);
       let isSettled = false;
       void Promise.allSettled([push]).then(() => (isSettled = true));
@@ -59,7 +57,7 @@ async function setUp({ diskBytes = 1 << 30, isStoreDown = true, settings = {} } 
     assert.deepEqual(await machine.lines(QUERY), getSortedLines(acknowledged));
   }
 
-  const measure = () => machine.process.ingester.memory.measure();
+  const measure = () => machine.process.ingester.memory.holder.usedBytes;
   return { machine, gauges, pushLines, waitMinutes, assertAllLinesReturned, measure };
 }
 
@@ -73,13 +71,11 @@ const LARGE_CHUNKS = { isStoreDown: false, settings: { chunkTargetSize: 1 << 20 
 
 test("chunks that exceed the memory stay open, also after a power loss", async () => {
   const { machine, pushLines, assertAllLinesReturned, measure } = await setUp(LARGE_CHUNKS);
-  // This takes longer than the period of checkpoints.
   await pushLines(5 * LINES_THAT_FIT);
-  assert.ok((await machine.disk.list("")).includes("checkpoint.000000"));
   await restart(machine, "power");
   await pushLines(3);
-  assert.ok(measure().dataBytes < MEMORY_BYTES);
-  const chunks = [...machine.process.ingester.instances().chunks()];
+  assert.ok(measure() < MEMORY_BYTES);
+  const chunks = [...machine.process.ingester.lines.chunks.values()];
   assert.deepEqual(
     chunks.map(({ closed }) => closed),
     [false, false, false],
@@ -100,24 +96,25 @@ test("open chunks are flushed before they fill a small disk", async () => {
 
 test("open chunks are flushed early if they fit neither the memory nor the disk", async () => {
   const { machine, pushLines, assertAllLinesReturned, measure } = await setUp(LARGE_CHUNKS);
-  machine.disk.faults.add({ op: "write", path: "spill/*" });
+  machine.disk.faults.add({ op: "write", path: "parts/*" });
   await pushLines(3 * LINES_THAT_FIT);
-  assert.ok(measure().dataBytes < MEMORY_BYTES);
-  assert.equal(measure().spilledBytes, 0);
+  assert.ok(measure() < MEMORY_BYTES);
   await assertAllLinesReturned();
 });
 
 test("no chunk is closed for memory that a query holds", async () => {
-  const { machine, pushLines, measure } = await setUp();
+  const { machine, pushLines } = await setUp();
   await pushLines(LINES_THAT_FIT / 4);
-  const { budget, memory } = machine.process.ingester;
-  const { openBytes } = measure();
+  const { budget, memory, lines } = machine.process.ingester;
   budget.holder("queries").createReservation().forceReserve(MEMORY_BYTES);
-  await memory.relieve();
-  assert.equal(measure().openBytes, openBytes);
+  memory.relieve();
+  assert.deepEqual(
+    Array.from(lines.chunks.values(), ({ closed }) => closed),
+    [false, false, false],
+  );
 });
 
-test("a query is charged for each block in memory that it lists", async () => {
+test("a query is charged for each chunk that it lists", async () => {
   const { machine, pushLines } = await setUp();
   const measureListing = async () => {
     const memory = unlimitedMemory();
@@ -126,9 +123,9 @@ test("a query is charged for each block in memory that it lists", async () => {
     return memory.usedBytes;
   };
   await pushLines(3);
-  const withThreeBlocks = await measureListing();
-  await pushLines(12);
-  assert.ok((await measureListing()) > withThreeBlocks);
+  const withThreeChunks = await measureListing();
+  await pushLines(LINES_THAT_FIT);
+  assert.ok((await measureListing()) > withThreeChunks);
 });
 
 test("pushes are slowed down while a working store keeps falling behind", async () => {
@@ -158,34 +155,19 @@ test("waiting chunks leave memory, stay queryable, survive a power loss and are 
   const { machine, gauges, pushLines, waitMinutes, assertAllLinesReturned, measure } =
     await setUp();
   await pushLines(6 * LINES_THAT_FIT);
-  assert.ok(measure().dataBytes < MEMORY_BYTES);
+  assert.ok(measure() < MEMORY_BYTES);
   assert.ok(gauges.get("lokits_ingester_store_outage_seconds")! > 60);
   await assertAllLinesReturned();
 
   await restart(machine, "power");
-  assert.ok(measure().dataBytes < MEMORY_BYTES);
+  assert.ok(measure() < MEMORY_BYTES);
   await assertAllLinesReturned();
 
   machine.objects.faults.clear();
-  // This covers the next flush and the five minutes for which unused spill files are kept.
-  await waitMinutes(7);
+  await waitMinutes(2);
   assert.equal(gauges.get("lokits_ingester_store_outage_seconds"), 0);
-  assert.deepEqual(await machine.disk.list("spill"), []);
+  assert.equal(gauges.get("lokits_ingester_spilled_bytes"), 0);
   await restart(machine, "power");
-  assert.equal(measure().spilledBytes, 0);
-  await assertAllLinesReturned();
-});
-
-test("a checkpoint includes a small backlog of spilled chunks", async () => {
-  const { machine, pushLines, waitMinutes, assertAllLinesReturned, measure } = await setUp();
-  await pushLines(LINES_THAT_FIT / 2);
-  // A ceiling of 0 spills every chunk.
-  await machine.process.ingester.memory.relieve(0);
-  assert.equal(measure().dataBytes, 0);
-  // Checkpoints are written every five minutes.
-  await waitMinutes(5);
-  assert.ok((await machine.disk.list("")).includes("checkpoint.000000"));
-  await restart(machine, "process");
   await assertAllLinesReturned();
 });
 
@@ -201,21 +183,9 @@ test("pushes are rejected when the disk is nearly full, until the store is back"
   await assertAllLinesReturned();
 });
 
-test("pushes are rejected at the memory limit if chunks cannot be spilled", async () => {
+test("pushes are rejected at the memory limit if parts cannot be written", async () => {
   const { machine, pushLines, assertAllLinesReturned } = await setUp();
-  machine.disk.faults.add({ op: "write", path: "spill/*" });
+  machine.disk.faults.add({ op: "write", path: "parts/*" });
   await assert.rejects(pushLines(2 * LINES_THAT_FIT), /memory limit/);
-  await assertAllLinesReturned();
-});
-
-test("a damaged spill file fails queries and flushes, and a restart repairs it", async () => {
-  const { machine, pushLines, assertAllLinesReturned } = await setUp();
-  await pushLines(2 * LINES_THAT_FIT);
-  await machine.disk.remove("spill/0.tmp");
-  await (await machine.disk.append("spill/0.tmp")).write(new Uint8Array(MEMORY_BYTES));
-  machine.objects.faults.clear();
-  await assert.rejects(machine.lines(QUERY), /is damaged/);
-  await assert.rejects(machine.process.lifecycle.flusher.flush(), /is damaged/);
-  await restart(machine, "process");
   await assertAllLinesReturned();
 });

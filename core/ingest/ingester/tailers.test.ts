@@ -37,7 +37,7 @@ test("a slow tailer's buffer is bounded even if lines are empty", () => {
   const countBufferedPushes = (rows: Block, pushes: number) => {
     const tailers = new Tailers(new MemoryBudget().holder("queries"));
     const tailer = tailers.follow(SINGLE_TENANT, { matchers: [] });
-    for (let push = 0; push < pushes; push++) tailers.offer(SINGLE_TENANT, stream, { rows });
+    for (let push = 0; push < pushes; push++) tailers.offer(SINGLE_TENANT, { ...stream }, { rows });
     return tailer.take().rows.length;
   };
   const empty = rowsToBlock(Array.from({ length: 100_000 }, (_, row) => [BigInt(row), ""]));
@@ -58,7 +58,7 @@ test("a stalled filter holds bounded memory, reports what it misses, and release
   const labels = createLabels({ app: "a" });
   const stream = { labels, fingerprint: fingerprint(labels) };
   const rows = rowsToBlock([[1n, "x".repeat(1 << 20)]]);
-  for (let push = 0; push < 20; push++) tailers.offer(SINGLE_TENANT, stream, { rows });
+  for (let push = 0; push < 20; push++) tailers.offer(SINGLE_TENANT, { ...stream }, { rows });
   // Fifteen pushes fit into half of the budget.
   assert.equal(tailer.take().dropped.length, 5);
   tailer.close();
@@ -72,7 +72,7 @@ test("queued lines are charged, and a queue stops growing when memory is short",
   const labels = createLabels({ app: "a" });
   const stream = { labels, fingerprint: fingerprint(labels) };
   const rows = rowsToBlock([[1n, "x".repeat(1 << 20)]]);
-  for (let push = 0; push < 7; push++) tailers.offer(SINGLE_TENANT, stream, { rows });
+  for (let push = 0; push < 7; push++) tailers.offer(SINGLE_TENANT, { ...stream }, { rows });
   // Three pushes fit into half of the budget.
   assert.ok(budget.usedBytes > 3 << 20);
   assert.equal(tailer.take().dropped.length, 4);

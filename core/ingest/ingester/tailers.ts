@@ -14,7 +14,8 @@ import type { StreamRows } from "../../model/row-range.ts";
 import { MAX_QUEUED_BYTES, SubscriberQueue } from "../../model/subscriber-queue.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { TailFilter, TailSelect } from "../../ports/tail.ts";
-import { copyRows } from "../../storage/chunk/sort.ts";
+import { copyRows, identityOrder } from "../../storage/chunk/sort.ts";
+import { hashRows } from "../../storage/segment/digests.ts";
 
 /** While memory is plentiful, this much may wait for a filter, which covers a few of the largest pushes. */
 const MAX_UNFILTERED_BYTES = 64 << 20;
@@ -23,6 +24,8 @@ const MAX_UNFILTERED_BYTES = 64 << 20;
 export class Tailers {
   readonly #byTenant = new Map<Tenant, Set<Tailer>>();
   readonly #memory: MemoryHolder;
+  /** The hash of the last row that was delivered of each stream. */
+  readonly #lastHashes = new WeakMap<StreamId, string>();
 
   constructor(memory: MemoryHolder) {
     this.#memory = memory;
@@ -54,9 +57,17 @@ export class Tailers {
     for (const tailer of tailers) {
       if (!tailer.wants(stream)) continue;
       // The copy keeps the arrival order, which is the order that a tail shows.
-      copy ??= copyRows(pushed.rows);
-      tailer.offer({ stream, block: copy });
+      copy ??= this.#copyNewRows(stream, pushed.rows);
+      if (copy.rows > 0) tailer.offer({ stream, block: copy });
     }
+  }
+
+  /** Leaves out a first row that repeats the stream's last one, as that of a retried push does. */
+  #copyNewRows(stream: StreamId, rows: Block): Block {
+    const hash = (row: number) => hashRows(rows, row, row + 1).join();
+    const isRepeated = this.#lastHashes.get(stream) === hash(0);
+    this.#lastHashes.set(stream, hash(rows.rows - 1));
+    return isRepeated ? copyRows(rows, identityOrder(rows.rows).subarray(1)) : copyRows(rows);
   }
 }
 

@@ -14,9 +14,11 @@ import { SimClock } from "../../sim/clock.ts";
 import { SimDisk } from "../../sim/disk.ts";
 import { Faults } from "../../sim/faults.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
+import { FORMAT_GUARD } from "../../storage/wal/layout.ts";
 import { Ingester } from "./ingester.ts";
 import { IngesterLifecycle } from "./lifecycle.ts";
 import { DEFAULT_INGESTER } from "./settings.ts";
+import { readChunks } from "./testing/testbed.ts";
 
 const DISK_FULL = { op: "write", error: "ENOSPC", writtenFraction: 0.5 } as const;
 /** Unlike a full disk, an I/O error does not trigger a flush to free space. */
@@ -53,19 +55,10 @@ async function startIngester(disk: SimDisk) {
 }
 
 async function readLines(ingester: Ingester): Promise<string[]> {
-  const lines: string[] = [];
-  for (const instance of ingester.instances()) {
-    for (const { labelText, chunks } of instance.streams()) {
-      for (const { builder } of chunks) {
-        for (const handle of builder.handles()) {
-          const { rows, text, starts, ends } = await handle.read();
-          for (let row = 0; row < rows; row++)
-            lines.push(`${labelText} ${fromUtf8(text, starts[row]!, ends[row]!)}`);
-        }
-      }
-    }
-  }
-  return lines.sort();
+  const chunks = await readChunks(ingester);
+  return chunks
+    .flatMap(({ labelText, rows }) => rows.map(([, line]) => `${labelText} ${line}`))
+    .sort();
 }
 
 async function setup() {
@@ -180,9 +173,9 @@ test("probing a failing WAL leaves no files behind", async () => {
   await push("x", 1, "one");
   faults.add(IO_ERROR);
   for (let time = 2; time < 20; time++) await assert.rejects(push("x", time, "no"), Unavailable);
-  assert.deepEqual((await disk.list("")).sort(), ["00000000"]);
+  assert.deepEqual((await disk.list("")).sort(), ["00000000", FORMAT_GUARD]);
   faults.clear();
   await push("x", 20, "yes");
-  assert.deepEqual((await disk.list("")).sort(), ["00000000", "00000001"]);
+  assert.deepEqual((await disk.list("")).sort(), ["00000000", "00000001", FORMAT_GUARD]);
   assert.ok((await crashAndReadLines()).includes('{app="x"} yes'));
 });

@@ -6,6 +6,7 @@ import { utf8 } from "../../lib/bytes/text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
+import { configureFastPaths } from "../../model/fast-paths.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { type Meter, NOOP_METER } from "../../ports/meter.ts";
@@ -17,7 +18,7 @@ import { IngesterLifecycle } from "./lifecycle.ts";
 import { DEFAULT_INGESTER } from "./settings.ts";
 
 const PUSHES = 10;
-/** The replay checks memory after every 8 MiB, so ten of these lines cause exactly one check. */
+/** The replay checks memory when a buffer of 8 MiB is full, so ten of these lines cause one check. */
 const LINE = utf8("x".repeat(1 << 20));
 
 function boot(disk: SimDisk, ceiling: number, meter: Meter) {
@@ -74,7 +75,12 @@ async function replayGauges(ceiling: number): Promise<(readonly [string, number]
       }
     },
   };
-  await boot(disk, ceiling, meter).lifecycle.start();
+  // Lines take memory only if their parts cannot be written.
+  disk.faults.add({ op: "write", path: "parts/*" });
+  configureFastPaths(`parts.bufferBytes=${8 << 20}`);
+  await boot(disk, ceiling, meter)
+    .lifecycle.start()
+    .finally(() => configureFastPaths(""));
   return gauges;
 }
 
@@ -86,7 +92,7 @@ test("a replay reports its memory use and resets the gauge at the end", async ()
 });
 
 test("a replay over its memory ceiling reports a flush", async () => {
-  const [, ...rest] = await replayGauges(1 << 20);
+  const [, ...rest] = await replayGauges(1 << 10);
   assert.deepEqual(rest, [
     ["replay_flushing", 1],
     ["replay_flushing", 0],

@@ -7,8 +7,8 @@
 import { parseLabels } from "../../lib/labels/parse-labels.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import { type RowRange, rangeOf } from "../../model/row-range.ts";
-import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
-import { ChunkBuilder } from "../../storage/chunk/builder.ts";
+import type { Codecs } from "../../ports/codecs.ts";
+import { readCheckpoint } from "../../storage/chunk/checkpoint.ts";
 import type { CheckpointSeries } from "../../storage/wal/checkpoint-record.ts";
 import type { EntriesRecord, SeriesRecord, WalRecord } from "../../storage/wal/record.ts";
 import type { Declaration } from "../../storage/wal/rows-record.ts";
@@ -96,13 +96,8 @@ export class WalRows {
     const { tenant, labels, fingerprint, entryCount } = record;
     const stream = { labels, fingerprint, counter: Number(entryCount), hasSeriesRecord: false };
     this.#byFingerprint.set(`${tenant} ${fingerprint}`, stream);
-    // Nothing is written, so encoding and sizes do not matter.
-    const sizes = { blockSize: 1 << 18, targetSize: 0 };
-    const options = { ...sizes, encoding: ENCODINGS.none, codecs: this.#codecs };
     const blocks: Block[] = [];
-    for (const chunk of record.chunks)
-      for (const handle of ChunkBuilder.fromCheckpoint(chunk, options).handles())
-        blocks.push(await handle.read());
+    for (const chunk of record.chunks) blocks.push(...(await readCheckpoint(chunk, this.#codecs)));
     return blocks.map((rows) => ({ stream, rows: rangeOf({ rows }) }));
   }
 

@@ -147,9 +147,12 @@ export class PartKeeper {
     if (!mustRewrite && MAX_WASTE_FACTOR * neededBytes >= rowBytes) return;
     const rewritten = await this.#rewrite(part);
     if (rewritten !== undefined) {
-      rewritten.hasDeletedText = part.hasDeletedText && this.#purgedChunks.length > 0;
       // On a full disk, the new part must not take memory while the old one is still there.
       if (!part.isInMemory) await this.#write(rewritten);
+      // A purge may have begun meanwhile. The next pass clears the flag if nothing is left.
+      rewritten.hasDeletedText = part.hasDeletedText;
+      rewritten.declared = part.declared;
+      part.declared = [];
     }
     this.#setParts(
       this.#lines.parts.flatMap((other) => (other === part ? (rewritten ?? []) : other)),
@@ -209,9 +212,7 @@ export class PartKeeper {
     const built = writer.finish();
     if (built === undefined) return undefined;
     const id = { number: part.number, generation: part.generation + 1 };
-    const rewritten = new Part(id, built.directory, built.bytes.length, built.bytes.slice());
-    rewritten.declared = part.declared;
-    return rewritten;
+    return new Part(id, built.directory, built.bytes.length, built.bytes.slice());
   }
 
   #setParts(parts: readonly Part[]): void {

@@ -7,7 +7,7 @@ import type { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { RowRange } from "../../model/row-range.ts";
 import { RowWriter } from "../../storage/wal/entries.ts";
 import { beginRowsRecord, endRowsRecord } from "../../storage/wal/rows-record.ts";
-import { RUN_BASE_TIME, writeRun } from "../../storage/wal/runs.ts";
+import { writeRun } from "../../storage/wal/runs.ts";
 import type { PlannedChunk } from "./planned-chunk.ts";
 
 /** With its stream named in this many parts, one damaged file costs a chunk only that file's rows. */
@@ -65,7 +65,7 @@ export class RecordWriter {
 
   constructor(buffer: RowBuffer, tenant: string) {
     this.buffer = buffer;
-    this.#rows = new RowWriter(buffer.out, RUN_BASE_TIME);
+    this.#rows = new RowWriter(buffer.out);
     this.#start = buffer.out.size;
     this.#runsStart = beginRowsRecord(buffer.out, tenant);
   }

@@ -13,7 +13,7 @@ import { concatenate } from "../../storage/chunk/merge.ts";
 import { copyRows, identityOrder, pickRows, sortedByTime } from "../../storage/chunk/sort.ts";
 import { decodeEncodedBlock } from "../../storage/store/open-span.ts";
 import { RowWriter } from "../../storage/wal/entries.ts";
-import { decodeRuns, RUN_BASE_TIME, RunCursor, writeRun } from "../../storage/wal/runs.ts";
+import { decodeRuns, RunCursor, writeRun } from "../../storage/wal/runs.ts";
 import { measureRows } from "./measure-rows.ts";
 import { byKey, type PlannedChunk } from "./planned-chunk.ts";
 import type { RowBuffer } from "./row-buffer.ts";
@@ -87,7 +87,7 @@ function finishCheck(buffer: RowBuffer, check: Check, earlier: readonly Block[])
   }
   const overlapped = copyRows(decodeRuns(bytes, runs.splice(kept)));
   const batch = sortedByTime(concatenate([overlapped, copyRows(rows)]));
-  const writer = new RowWriter(buffer.out, RUN_BASE_TIME);
+  const writer = new RowWriter(buffer.out);
   for (let first = 0; first < batch.rows; first += MAX_RUN_ROWS) {
     const end = Math.min(batch.rows, first + MAX_RUN_ROWS);
     runs.push(buffer.out.size);

@@ -12,7 +12,6 @@ import {
   MESSAGE_BYTES,
   type SizedStreamWindow,
 } from "../../cluster/rpc/snapshot.ts";
-import { BufferLease } from "../../lib/bytes/buffer-pool.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { backoffMs } from "../../lib/concurrency/backoff.ts";
 import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
@@ -130,7 +129,6 @@ export function serveShares(deps: ShareServerDeps): RpcHandlers {
     const tenant = getCallTenant(call);
     const { signal } = call;
     const memory = queryMemory.createReservation();
-    const lease = new BufferLease();
     try {
       let work: Uint8Array | undefined;
       const items: ShareItem[] = [];
@@ -166,7 +164,7 @@ export function serveShares(deps: ShareServerDeps): RpcHandlers {
         maxTime: high,
       }));
       const stats = newScanStats();
-      const select = { tenant, matchers: [], from: 0n, through: 0n, stats, signal, lease };
+      const select = { tenant, matchers: [], from: 0n, through: 0n, stats, signal };
       const streams = await buckets.locatedSpans(select, items);
       const result = await aggregateWindows(planMetricScan(decodeFragment(work)), windows, {
         ...deps,
@@ -180,7 +178,6 @@ export function serveShares(deps: ShareServerDeps): RpcHandlers {
       for (let offset = 0; offset < result.length; offset += MESSAGE_BYTES)
         yield { result: result.subarray(offset, offset + MESSAGE_BYTES) };
     } finally {
-      lease.end();
       memory.close();
     }
   });

@@ -1,5 +1,5 @@
 /**
- * Tests size accounting, checkpoints and closing of an in-memory chunk. Rows go into an open block,
+ * Tests size accounting and closing of an in-memory chunk. Rows go into an open block,
  * the "head", which is "cut" (made immutable and compressed) when it is full. A test row is
  * `[timestamp, line, metadata?]`.
  */
@@ -8,7 +8,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { blockToRows, rowsToBlock, type TestRow } from "../../../fixtures/chunk/rows.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
-import { Bug, Unavailable } from "../../model/errors.ts";
+import { Unavailable } from "../../model/errors.ts";
 import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
 import { ChunkBuilder, type ChunkOptions, encodeChunk } from "./builder.ts";
 import { readBlock, readSymbols, readTable } from "./decode.ts";
@@ -206,7 +206,6 @@ test("rows round-trip in any order, encoding and size", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(row, { maxLength: 40 }), options, async (rows, chunkOptions) => {
       const builder = createBuilder(rows, chunkOptions);
-      const inMemoryRows = await readHandles(builder);
       const chunk = await builder.close();
       const blocks = await readRows(chunk);
       const stored = blocks.flat();
@@ -215,47 +214,10 @@ test("rows round-trip in any order, encoding and size", async () => {
       );
       // Only duplicates may be dropped.
       assert.deepEqual(new Set(stored.map(formatRow)), new Set(rows.map(formatRow)));
-      assert.deepEqual(new Set(inMemoryRows.map(formatRow)), new Set(rows.map(formatRow)));
-      assert.deepEqual((await readHandles(builder)).map(formatRow), stored.map(formatRow));
       assert.equal(builder.rows, stored.length);
     }),
     { seed: 23, numRuns: 200 },
   );
-});
-
-test("a chunk restored from a checkpoint has the same contents and accepts further rows", async () => {
-  const rows: TestRow[] = [
-    [1n, "1234567890", [["a", "b"]]],
-    [3n, "late", [["c", "a"]]],
-    [2n, "early"],
-  ];
-  for (const format of [3, 4] as const) {
-    const builder = createBuilder(rows, { format, encoding: ENCODINGS.snappy });
-    const restored = ChunkBuilder.fromCheckpoint(builder.toCheckpoint(), OPTIONS);
-    assert.deepEqual(restored.toCheckpoint(), builder.toCheckpoint());
-    assert.equal(restored.uncompressedSize, builder.uncompressedSize);
-    const laterRows = rowsToBlock([
-      [2n, "early"],
-      [4n, "new", [["a", "d"]]],
-    ]);
-    for (const candidate of [builder, restored]) {
-      assert.equal(candidate.append(laterRows, 0), "duplicate");
-      assert.equal(candidate.append(laterRows, 1), "appended");
-    }
-    assert.deepEqual(await restored.close(), await builder.close());
-  }
-});
-
-test("a checkpoint's bytes may be reused once it is restored", async () => {
-  const builder = createBuilder([
-    [1n, "1234567890"],
-    [2n, "abc"],
-  ]);
-  const { data, head } = builder.toCheckpoint();
-  const restored = ChunkBuilder.fromCheckpoint({ data, head }, OPTIONS);
-  data.fill(0xff);
-  head.fill(0xff);
-  assert.deepEqual(await restored.close(), await builder.close());
 });
 
 test("an asynchronous codec produces the same chunk", async () => {
@@ -274,24 +236,13 @@ test("an asynchronous codec produces the same chunk", async () => {
     },
   };
   const builder = createBuilder(rows, { encoding: ENCODINGS.gzip, codecs });
-  // Blocks are readable while their compression is pending.
-  assert.deepEqual(
-    (await readHandles(builder)).map(([time]) => time),
-    [3n, 1n, 2n],
-  );
-  assert.throws(() => builder.toCheckpoint(), Bug);
+  const closed = builder.close();
   finished.resolve();
-  await builder.settle();
-  const { data, head } = builder.toCheckpoint();
-  const restored = ChunkBuilder.fromCheckpoint({ data, head }, OPTIONS);
-  for (const candidate of [builder, restored]) {
-    const blocks = await readRows(await candidate.close());
-    assert.deepEqual(blocks.flat(), [
-      [1n, "abcdefghij"],
-      [2n, "x"],
-      [3n, "1234567890"],
-    ]);
-  }
+  assert.deepEqual((await readRows(await closed)).flat(), [
+    [1n, "abcdefghij"],
+    [2n, "x"],
+    [3n, "1234567890"],
+  ]);
 });
 
 test("close() can be retried after a codec failure without losing rows", async () => {
@@ -348,13 +299,8 @@ function createBuilder(
 
 /** Returns `[minTime, maxTime, rows]` for each block of the builder, including the head. */
 function summarizeBlocks(builder: ChunkBuilder) {
-  return builder.handles().map(({ minTime, maxTime, rows }) => [minTime, maxTime, rows]);
-}
-
-async function readHandles(builder: ChunkBuilder): Promise<TestRow[]> {
-  const rows: TestRow[] = [];
-  for (const handle of builder.handles()) rows.push(...blockToRows(await handle.read()));
-  return rows;
+  builder.cut();
+  return builder.blocks.map(({ minTime, maxTime, rows }) => [minTime, maxTime, rows]);
 }
 
 function formatRow([time, ...rest]: TestRow): string {

@@ -8,17 +8,13 @@
 
 import { release } from "../../lib/bytes/release.ts";
 import type { Block } from "../../model/block.ts";
-import type { ReadLease } from "../../model/read-lease.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
-import type { BlockHandle } from "../../ports/log-source.ts";
-import { type ChunkCheckpoint, encodeHead, readCheckpoint } from "./checkpoint.ts";
 import type { BlockFormat, CutBlock } from "./cut-block.ts";
 import { CutBlocks } from "./cut-block.ts";
 import { HeadBlock } from "./head.ts";
 import { MAX_BLOCK_ROWS, MAX_BLOCKS_WITHOUT_TARGET_SIZE } from "./layout.ts";
 import { computeTimeBounds, groupOverlappingBlocks, mergeBlocks } from "./merge.ts";
 import { metadataBytes } from "./metadata-bytes.ts";
-import { SmallHead } from "./small-head.ts";
 import { SymbolTable } from "./symbol-table.ts";
 
 export interface ChunkOptions extends BlockFormat {
@@ -37,20 +33,11 @@ export type MaybeYield = () => Promise<void> | undefined;
 /** Rows of one timestamp may grow a block to this multiple of the block size. */
 const MAX_BLOCK_GROWTH_FACTOR = 4;
 
-/** A shared table that always stays empty. */
-const NO_SYMBOLS = new SymbolTable();
-/** A shared list that always stays empty. At high cardinality most chunks never cut a block. */
-const NO_BLOCKS = new CutBlocks();
-
 export class ChunkBuilder {
   readonly #options: ChunkOptions;
-  /**
-   * The chunk gets its own table only once it has metadata or needs a `HeadBlock`. Small chunks
-   * keep their few rows in the more compact `SmallHead`.
-   */
-  #symbols = NO_SYMBOLS;
-  #head: HeadBlock | SmallHead;
-  #blocks = NO_BLOCKS;
+  #symbols = new SymbolTable();
+  #head: HeadBlock;
+  #blocks = new CutBlocks();
   /** The head has reached its size limit; the next row with another timestamp cuts it. */
   #isHeadFull = false;
   /** Size of the chunk as it was last written; undefined when it has grown since. */
@@ -58,31 +45,7 @@ export class ChunkBuilder {
 
   constructor(options: ChunkOptions) {
     this.#options = options;
-    this.#head = new SmallHead(options.format, NO_SYMBOLS);
-  }
-
-  /**
-   * Restores a builder from the result of `toCheckpoint`. The chunk keeps its original format and
-   * encoding.
-   */
-  static fromCheckpoint(
-    saved: ChunkCheckpoint,
-    options: Omit<ChunkOptions, "format">,
-  ): ChunkBuilder {
-    const { blockFormat, symbols, blocks, headRows } = readCheckpoint(saved, options.codecs);
-    const builder = new ChunkBuilder({ ...options, ...blockFormat });
-    builder.#symbols = new SymbolTable(symbols);
-    for (const block of blocks) builder.#ensureBlocks().add(block);
-    for (let row = 0; row < (headRows?.rows ?? 0); row++) builder.#appendToHead(headRows!, row);
-    builder.#updateIsHeadFull();
-    return builder;
-  }
-
-  /** Preallocates an empty chunk's head from its full predecessor, to avoid growing it again. */
-  preallocateFrom(full: ChunkBuilder): void {
-    const head = full.#head;
-    if (head instanceof HeadBlock && this.rows === 0)
-      this.#head = new HeadBlock(this.#options.format, this.#ensureSymbols(), head.initialCapacity);
+    this.#head = new HeadBlock(options.format, this.#symbols);
   }
 
   /** The cut blocks. The list is append-only; reordering the chunk replaces it. */
@@ -116,21 +79,6 @@ export class ChunkBuilder {
     return this.#head.memoryBytes + this.#blocks.compressedSize + this.#symbols.memoryBytes;
   }
 
-  /** The size of the rows that are not compressed yet, counted like `HeadBlock.size`. */
-  get headSize(): number {
-    return this.#head.size;
-  }
-
-  /** The same for all rows. */
-  get rowBytes(): number {
-    return this.#head.size + this.#blocks.uncompressedSize;
-  }
-
-  /** Whether no block is being compressed. */
-  get isSettled(): boolean {
-    return this.#blocks.areCompressed;
-  }
-
   /** Returns the first and last timestamp, both inclusive. The chunk must not be empty. */
   bounds(): { minTime: bigint; maxTime: bigint } {
     const { bounds } = this.#blocks;
@@ -154,49 +102,14 @@ export class ChunkBuilder {
     return size < targetSize;
   }
 
-  /** Copies a row into the head, cutting a full head first. The caller's rows end before `end`. */
-  append(rows: Block, row: number, end = rows.rows): "appended" | "duplicate" {
+  /** Copies a row into the head, cutting a full head first. */
+  append(rows: Block, row: number): "appended" | "duplicate" {
     if (this.#isHeadFull) this.#cutBefore(rows, row);
     this.#closedSize = undefined;
-    const appended = this.#appendToHead(rows, row, end);
-    this.#updateIsHeadFull();
-    return appended;
-  }
-
-  /** Whether the row equals the head's last one in time order. Compressed rows are not read. */
-  endsWith(rows: Block, row: number): boolean {
     const head = this.#head;
-    if (head.rows === 0) return false;
-    return (head instanceof HeadBlock ? head : head.toHeadBlock(this.#symbols)).endsWith(rows, row);
-  }
-
-  #updateIsHeadFull(): void {
-    const { size, rows } = this.#head;
-    this.#isHeadFull = size >= this.#options.blockSize || rows >= MAX_BLOCK_ROWS;
-  }
-
-  #appendToHead(rows: Block, row: number, end = rows.rows): "appended" | "duplicate" {
-    const previousHead = this.#head;
-    // Fast path: a head block never reverts to a small head.
-    if (previousHead instanceof HeadBlock) return previousHead.append(rows, row);
-    const symbols = rows.metadata === undefined ? this.#symbols : this.#ensureSymbols();
-    if (previousHead.hasRoomFor(end - row) && previousHead.tryAppend(rows, row, symbols))
-      return "appended";
-    const headFormat = { format: this.#options.format, symbols: this.#ensureSymbols() };
-    const head = previousHead.toHeadBlock(headFormat.symbols);
     const appended = head.append(rows, row);
-    this.#head = SmallHead.fromHead(head, headFormat, end - row - 1);
+    this.#isHeadFull = head.size >= this.#options.blockSize || head.rows >= MAX_BLOCK_ROWS;
     return appended;
-  }
-
-  #ensureSymbols(): SymbolTable {
-    if (this.#symbols === NO_SYMBOLS) this.#symbols = new SymbolTable();
-    return this.#symbols;
-  }
-
-  #ensureBlocks(): CutBlocks {
-    if (this.#blocks === NO_BLOCKS) this.#blocks = new CutBlocks();
-    return this.#blocks;
   }
 
   /**
@@ -218,15 +131,14 @@ export class ChunkBuilder {
     this.#isHeadFull = false;
     const head = this.#head;
     if (head.rows === 0) return;
-    const block = this.#ensureBlocks().cut(head, this.#options);
-    const capacity = head instanceof HeadBlock ? head.successorCapacity : undefined;
-    this.#head = new HeadBlock(this.#options.format, this.#ensureSymbols(), capacity);
+    const block = this.#blocks.cut(head, this.#options);
+    this.#head = new HeadBlock(this.#options.format, this.#symbols, head.successorCapacity);
     block.compress();
   }
 
   /**
    * Cuts the head and returns the encoded chunk with its blocks in time order. The chunk stays
-   * readable and appendable and may be closed again. `maybeYield` is awaited between long steps.
+   * appendable and may be closed again. `maybeYield` is awaited between long steps.
    */
   close(maybeYield?: MaybeYield): Uint8Array | Promise<Uint8Array> {
     this.cut();
@@ -235,37 +147,8 @@ export class ChunkBuilder {
     return this.#closeAsync(maybeYield);
   }
 
-  /** Resolves when no block is being compressed any more. */
-  settle(): Promise<void> {
-    return this.#blocks.settle();
-  }
-
-  /** Returns handles through which a query reads the cut blocks, in order, and then the head. */
-  handles(lease?: ReadLease): BlockHandle[] {
-    const handles = this.#blocks.list.map((block) => block.handle(this.#symbols, lease));
-    if (this.#head.rows > 0) handles.push(this.#head.handle(lease));
-    return handles;
-  }
-
-  /** The chunk's head, if it is small and has all the rows. */
-  get smallContent(): SmallHead | undefined {
-    const head = this.#head;
-    return head instanceof SmallHead && head.rows > 0 && this.#blocks === NO_BLOCKS
-      ? head
-      : undefined;
-  }
-
-  /**
-   * Encodes the chunk and its head for a checkpoint. With an asynchronous codec, await `settle`
-   * first.
-   */
-  toCheckpoint(): ChunkCheckpoint {
-    const head = encodeHead(this.#head, this.#options.format);
-    return { data: this.#blocks.writeForCheckpoint(this.#symbols, this.#options), head };
-  }
-
   async #closeAsync(maybeYield?: MaybeYield): Promise<Uint8Array> {
-    await this.settle();
+    await this.#blocks.settle();
     if (!this.#isOrdered()) await this.#rebuild(maybeYield);
     await maybeYield?.();
     return this.#write();
@@ -283,11 +166,14 @@ export class ChunkBuilder {
     const { targetSize } = this.#options;
     const isLarge = targetSize > 0 && 2 * this.#blocks.compressedSize > targetSize;
     // The blocks that are kept refer to symbols by index, so the table must be kept too.
-    if (isLarge) rebuilt.#symbols = this.#symbols;
+    if (isLarge) {
+      rebuilt.#symbols = this.#symbols;
+      rebuilt.#head = new HeadBlock(this.#options.format, this.#symbols);
+    }
     for (const run of groupOverlappingBlocks(this.#blocks.list)) {
       if (isLarge && run.length === 1) {
         rebuilt.cut();
-        rebuilt.#ensureBlocks().add(run[0]!);
+        rebuilt.#blocks.add(run[0]!);
         continue;
       }
       const blocks: Block[] = [];
@@ -305,8 +191,7 @@ export class ChunkBuilder {
         for (const { text } of [...blocks, block]) release(text);
     }
     rebuilt.cut();
-    // Readers and checkpoints see the old blocks until the new ones are compressed.
-    await rebuilt.settle();
+    await rebuilt.#blocks.settle();
     this.#symbols = rebuilt.#symbols;
     this.#head = rebuilt.#head;
     this.#blocks = rebuilt.#blocks;

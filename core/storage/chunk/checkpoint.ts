@@ -1,26 +1,16 @@
 /**
- * Encodes and decodes an in-memory chunk for WAL checkpoints. The finished ("cut") blocks are saved
+ * Decodes a chunk in a checkpoint of Loki or of formats 1 to 4. The finished ("cut") blocks are saved
  * in the chunk format. The open block ("head") is saved separately, as a format byte, a row count
  * and the uncompressed rows. See FORMAT.md.
  */
 
-import { toDataView } from "../../lib/bytes/copy.ts";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
-import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block } from "../../model/block.ts";
-import { assert, Corrupt } from "../../model/errors.ts";
+import { Corrupt } from "../../model/errors.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import { type BlockFormat, CutBlock } from "./cut-block.ts";
-import { blockBytes, readSymbols, readTable } from "./decode.ts";
+import { readBlock, readSymbols, readTable } from "./decode.ts";
 import { splitRows } from "./decode-rows.ts";
-import type { HeadBlock } from "./head.ts";
-import {
-  HEAD_UNORDERED,
-  HEAD_WITH_METADATA,
-  LAST_ORDERED_HEAD_FORMAT,
-  type WrittenFormat,
-} from "./layout.ts";
-import type { SmallHead } from "./small-head.ts";
+import { HEAD_WITH_METADATA, LAST_ORDERED_HEAD_FORMAT } from "./layout.ts";
 
 /** An in-memory chunk, serialized for a checkpoint. */
 export interface ChunkCheckpoint {
@@ -29,46 +19,16 @@ export interface ChunkCheckpoint {
   readonly head: Uint8Array;
 }
 
-/**
- * Decodes a checkpointed chunk into its format, symbols, cut blocks and the rows of its head block.
- */
-export function readCheckpoint(
+/** Returns the rows of the cut blocks, and then those of the head. */
+export async function readCheckpoint(
   { data, head }: ChunkCheckpoint,
   codecs: Codecs,
-): {
-  blockFormat: BlockFormat;
-  symbols: readonly string[];
-  blocks: CutBlock[];
-  headRows: Block | undefined;
-} {
+): Promise<Block[]> {
   const table = readTable(data);
-  const blockFormat: BlockFormat = {
-    format: table.format >= 4 ? 4 : 3,
-    encoding: table.encoding,
-    codecs,
-  };
-  const symbols = readSymbols(data, table, codecs, { plain: true });
-  assert(!(symbols instanceof Promise), "symbols of a checkpoint are not compressed");
-  const blocks = table.blocks.map(
-    (meta) => new CutBlock(meta, blockBytes(data, table, meta).slice(), blockFormat),
-  );
-  return { blockFormat, symbols, blocks, headRows: decodeHead(head, symbols) };
-}
-
-/** Encodes the rows of the head block, uncompressed. `format` is the chunk's format version. */
-export function encodeHead(head: HeadBlock | SmallHead, format: WrittenFormat): Uint8Array {
-  if (head.rows === 0) return encodeEmptyHead(format);
-  const out = new ByteWriter(head.size + 16 * head.rows + 16);
-  out.u8(format >= 4 ? HEAD_WITH_METADATA : HEAD_UNORDERED);
-  out.uvarint(head.rows);
-  // Format 3 has no metadata, so rows are encoded exactly as in a block.
-  if (format < 4) out.raw(head.payload());
-  else copyWithoutPairSizes(out, head.payload());
-  return out.take();
-}
-
-export function encodeEmptyHead(format: WrittenFormat): Uint8Array {
-  return Uint8Array.of(format >= 4 ? HEAD_WITH_METADATA : HEAD_UNORDERED, 0);
+  const symbols = await readSymbols(data, table, codecs, { plain: true });
+  const blocks: Block[] = [];
+  for (const meta of table.blocks) blocks.push(await readBlock(data, table, meta, symbols, codecs));
+  return blocks.concat(decodeHead(head, symbols) ?? []);
 }
 
 /** Decodes a head's rows in time order. Empty input encodes an empty head and returns undefined. */
@@ -87,21 +47,4 @@ export function decodeHead(bytes: Uint8Array, symbols: readonly string[]): Block
   const block = splitRows(bytes.subarray(cursor.offset), { maxRows: rowCount, tail, symbols });
   if (block.rows !== rowCount) throw new Corrupt(`head has ${block.rows} rows, not ${rowCount}`);
   return block;
-}
-
-/** The rows of a checkpointed head are those of a block, without the size that precedes their pairs. */
-function copyWithoutPairSizes(out: ByteWriter, payload: Uint8Array): void {
-  const cursor = new ByteCursor(payload);
-  const view = toDataView(payload);
-  let start = 0;
-  while (cursor.remaining > 0) {
-    // This skips the timestamp.
-    while (cursor.u8() >= 0x80);
-    cursor.skip(cursor.uvarint());
-    out.copy(view, start, cursor.offset);
-    const pairBytes = cursor.uvarint();
-    start = cursor.offset;
-    cursor.skip(pairBytes);
-  }
-  out.copy(view, start, payload.length);
 }

@@ -84,17 +84,6 @@ for (const format of [3, 4] as const) {
   });
 }
 
-test("a handle that is read after further appends has only the earlier rows", async () => {
-  const someRows = fc.array(row, { minLength: 1, maxLength: 40 });
-  const property = fc.asyncProperty(someRows, someRows, async (earlier, later) => {
-    const { head } = createHead(4, earlier);
-    const handle = head.handle();
-    for (const laterRow of later) head.append(rowsToBlock([laterRow]), 0);
-    assert.deepEqual(blockToRows(await handle.read()), referenceRows(4, earlier));
-  });
-  await fc.assert(property, { seed: 42, numRuns: 100 });
-});
-
 test("append() detects duplicates by timestamp, line and, in format 4, metadata", () => {
   const check = (format: WrittenFormat, rows: TestRow[], expected: string[]) => {
     const block = rowsToBlock(rows);
@@ -182,22 +171,6 @@ test("duplicates are detected among rows that arrive in and out of time order", 
     const rows = [...inOrder, ...outOfOrder, ...inOrder, ...outOfOrder];
     assert.deepEqual(blockToRows(createHead(4, rows).head.block()), referenceRows(4, rows));
   }
-});
-
-test("a block snapshot is unaffected by later appends", () => {
-  const first = Array.from({ length: 100 }, (_, index): TestRow => [BigInt(index), "x".repeat(50)]);
-  const { head } = createHead(4, first);
-  const before = head.block();
-  const text = before.text.slice();
-  const laterRows = Array.from(
-    { length: 5000 },
-    (_, index): TestRow => [BigInt(99 - index), `y${index}`],
-  );
-  const block = rowsToBlock(laterRows);
-  for (let row = 0; row < laterRows.length; row++) head.append(block, row);
-  assert.deepEqual(blockToRows(before), first);
-  assert.deepEqual(before.text, text);
-  assert.equal(head.block().rows, 5100);
 });
 
 test("a line longer than the block size is stored intact", () => {

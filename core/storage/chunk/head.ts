@@ -10,16 +10,7 @@ import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { compareTimes } from "../../lib/bytes/timestamp-lanes.ts";
 import { uvarintSize, writeUvarint, writeVarint64 } from "../../lib/bytes/varint.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
-import type { ReadLease } from "../../model/read-lease.ts";
-import type { BlockHandle } from "../../ports/log-source.ts";
-import {
-  DuplicateDetector,
-  getRowPairs,
-  NO_PAIRS,
-  type Pairs,
-  sameLine,
-  samePairs,
-} from "./deduplicate.ts";
+import { DuplicateDetector, NO_PAIRS, type Pairs } from "./deduplicate.ts";
 import { PAIR_SIZE, type WrittenFormat } from "./layout.ts";
 import { sortedByTime } from "./sort.ts";
 import type { SymbolTable } from "./symbol-table.ts";
@@ -37,40 +28,21 @@ const NO_TIMES: BigInt64Array = new BigInt64Array(0);
 const NO_NUMBERS: Uint32Array = new Uint32Array(0);
 
 const SMALL_BUFFER_BYTES = 1024;
-const LARGE_BUFFER_BYTES = 16 << 10;
-/** The heads of slow streams are usually spilled below this size, so larger buffers double again. */
-const BUSY_BUFFER_BYTES = 72 << 10;
-/** A head whose rows span less time than this belongs to a fast stream. */
-const FAST_FILL_NS = 60_000_000_000n;
 
-/** Whether a head's rows span more than a minute, which indicates a slow stream. */
-function isSlowlyFilled({ minTime, maxTime }: { minTime: bigint; maxTime: bigint }): boolean {
-  return maxTime - minTime > FAST_FILL_NS;
-}
-
-/**
- * Small buffers grow faster: allocating one costs more than the bytes that it may waste. Large ones
- * grow slowly, because a slow stream holds their unused part for a long time.
- */
+/** Small buffers grow faster: allocating one costs more than the bytes that it may waste. */
 function nextCapacity(length: number, itemBytes: number): number {
-  const bytes = length * itemBytes;
-  if (bytes <= SMALL_BUFFER_BYTES) return 4 * length;
-  const isLarge = bytes > LARGE_BUFFER_BYTES && bytes < BUSY_BUFFER_BYTES;
-  return isLarge ? Math.ceil(1.4 * length) : 2 * length;
+  return (length * itemBytes <= SMALL_BUFFER_BYTES ? 4 : 2) * length;
 }
 
 /**
  * Rows are encoded on arrival into one text buffer, so a block that arrived in order can be
  * compressed as is. Format 4 stores structured metadata as pairs of indexes into the chunk's symbol
  * table; format 3 stores none.
- *
- * Columns record each row's timestamp and line offsets, which lets queries read the head without
- * copying. A query's lease keeps the pooled text buffer from being reused while it reads.
  */
 export class HeadBlock {
   readonly #format: WrittenFormat;
   readonly #symbols: SymbolTable;
-  readonly initialCapacity: Capacity;
+  readonly #initialCapacity: Capacity;
 
   #rows = 0;
   /** Bytes of lines plus eight per metadata pair. */
@@ -87,18 +59,16 @@ export class HeadBlock {
   /** The row numbers of the earliest and the latest timestamp. */
   #earliestRow = 0;
   #latestRow = 0;
-  /** Each read of a BigInt64Array allocates, and sweeps and queries read these for every head. */
+  /** Each read of a BigInt64Array allocates. */
   #minTime: bigint | undefined;
   #maxTime: bigint | undefined;
   #isAscending = true;
   #duplicates: DuplicateDetector | undefined;
-  /** The cached result of block(), valid until the next append. */
-  #snapshot: Block | undefined;
 
   constructor(format: WrittenFormat, symbols: SymbolTable, capacity = MIN_CAPACITY) {
     this.#format = format;
     this.#symbols = symbols;
-    this.initialCapacity = capacity;
+    this.#initialCapacity = capacity;
     this.#text = new HeadText(capacity.textSize);
   }
 
@@ -117,12 +87,8 @@ export class HeadBlock {
     return this.#text.bytes.length + columns + (this.#pairs?.memoryBytes ?? 0);
   }
 
-  /**
-   * The capacity for the stream's next head: 10% more than this one used, since consecutive blocks
-   * are usually similar. A slow stream starts small again, since it would not need the room soon.
-   */
+  /** The capacity for the next head: 10% more than this one used, since blocks are usually similar. */
   get successorCapacity(): Capacity {
-    if (isSlowlyFilled(this)) return MIN_CAPACITY;
     const withHeadroom = (count: number) => Math.ceil(1.1 * count);
     return {
       textSize: withHeadroom(this.#text.size),
@@ -153,8 +119,6 @@ export class HeadBlock {
     lanes[2 * newRow + 1] = high;
     const text = this.#text;
     const textSize = text.size;
-    // Even a duplicate may move the text to a larger buffer.
-    this.#snapshot = undefined;
     this.#starts[newRow] = text.writeRow(
       source.text,
       rows.starts[row]!,
@@ -178,40 +142,9 @@ export class HeadBlock {
     return "appended";
   }
 
-  /** Whether the row equals the last one in time order. The head must not be empty. */
-  endsWith(rows: Block, row: number): boolean {
-    const last = this.#latestRow;
-    if (rows.times[row] !== this.maxTime || !sameLine(this.#columns(), last, rows, row))
-      return false;
-    return samePairs(this.#getPairs(last), getRowPairs(rows.metadata, row));
-  }
-
-  /**
-   * Returns the rows in time order. The shared text stays valid during the lease, or indefinitely
-   * without one.
-   */
-  block(lease?: ReadLease): Block {
-    this.#text.share(lease);
-    this.#snapshot ??= sortedByTime(this.#inArrivalOrder());
-    return this.#snapshot;
-  }
-
-  /**
-   * Like `block`, but builds the block only if it is read. It then has just the rows that the head
-   * has now. The head must not be empty.
-   */
-  handle(lease?: ReadLease): BlockHandle {
-    this.#text.share(lease);
-    const { minTime, maxTime, rows, size: bytes } = this;
-    const { bytes: buffer, size: textSize } = this.#text;
-    const read = () => {
-      // Only sorted rows are worth caching. The views take about 1 kB, in every stream that is read.
-      if (this.#isAscending || rows !== this.#rows || buffer !== this.#text.bytes)
-        return sortedByTime(this.#inArrivalOrder(rows, buffer.subarray(0, textSize)));
-      this.#snapshot ??= sortedByTime(this.#inArrivalOrder());
-      return this.#snapshot;
-    };
-    return { minTime, maxTime, rows, bytes, read };
+  /** Returns the rows in time order. They are valid until the next append. */
+  block(): Block {
+    return sortedByTime(this.#inArrivalOrder());
   }
 
   /**
@@ -222,16 +155,12 @@ export class HeadBlock {
     if (this.#isAscending) return this.#text.written();
     const capacity = { textSize: this.#text.bytes.length, rows: this.#rows };
     const sorted = new HeadBlock(this.#format, this.#symbols, capacity);
-    // Avoid `this.block()`, which would mark the buffer as shared and prevent its release.
-    const block = sortedByTime(this.#inArrivalOrder());
+    const block = this.block();
     for (let row = 0; row < block.rows; row++) sorted.append(block, row);
     return sorted.payload();
   }
 
-  /**
-   * Returns the text buffer to the pool unless `block` shared it without a lease. This invalidates
-   * the payload.
-   */
+  /** Returns the text buffer to the pool. This invalidates the payload. */
   release(): void {
     this.#text.release();
   }
@@ -276,7 +205,9 @@ export class HeadBlock {
     return { lanes: this.#lanes, text: this.#text.bytes, starts: this.#starts, ends: this.#ends };
   }
 
-  #inArrivalOrder(rows = this.#rows, text = this.#text.written()): Block {
+  #inArrivalOrder(): Block {
+    const rows = this.#rows;
+    const text = this.#text.written();
     this.#pairs?.decode(text, this.#ends, rows);
     const metadata = this.#pairs?.column(rows);
     return {
@@ -298,7 +229,7 @@ export class HeadBlock {
 
   #growRows(): void {
     // A row takes 16 bytes: 8 for its timestamp, and 4 each for its start and end.
-    const rows = Math.max(this.initialCapacity.rows, nextCapacity(this.#times.length, 16));
+    const rows = Math.max(this.#initialCapacity.rows, nextCapacity(this.#times.length, 16));
     // The columns share one buffer, because each buffer lengthens garbage collection pauses.
     const all = new Uint32Array(4 * rows);
     all.set(this.#lanes);
@@ -311,21 +242,19 @@ export class HeadBlock {
   }
 }
 
-// HeadText holds the encoded bytes of an open block and tracks the ownership of their buffer.
+// HeadText holds the encoded bytes of an open block in a pooled buffer.
 
 const NO_VIEW = toDataView(NO_BYTES);
 /** Maximum bytes of a row's timestamp and length. */
 const MAX_ROW_HEADER_BYTES = 16;
 
 class HeadText {
-  /** Growing replaces the buffer and invalidates earlier views, unless `share` protected them. */
+  /** Growing replaces the buffer and invalidates earlier views. */
   bytes = NO_BYTES;
   /** Bytes written. Lowering it rolls back later writes. */
   size = 0;
   readonly #initialCapacity: number;
   view = NO_VIEW;
-  /** True if the buffer was shared without a lease or is already back in the pool. */
-  #isDisowned = false;
 
   /** The capacity is allocated with the first row. */
   constructor(capacity: number) {
@@ -359,15 +288,8 @@ class HeadText {
     return this.bytes.subarray(0, this.size);
   }
 
-  /** Keeps the written bytes valid during the lease, or indefinitely without one. */
-  share(lease: ReadLease | undefined): void {
-    if (!lease?.add(this.bytes)) this.#isDisowned = true;
-  }
-
   release(): void {
-    if (!this.#isDisowned) returnBuffer(this.bytes);
-    // A second release would end a reader's lease.
-    this.#isDisowned = true;
+    returnBuffer(this.bytes);
   }
 
   #reserve(extraBytes: number): void {
@@ -380,7 +302,6 @@ class HeadText {
     this.release();
     this.bytes = bytes;
     this.view = toDataView(bytes);
-    this.#isDisowned = false;
   }
 }
 
@@ -472,7 +393,7 @@ function maxPairsBytes(pairs: Uint32Array): number {
 }
 
 /** Writes size, count and symbol indexes, and returns the end offset. */
-export function writePairs(text: Uint8Array, start: number, pairs: Uint32Array): number {
+function writePairs(text: Uint8Array, start: number, pairs: Uint32Array): number {
   let offset = writeUvarint(text, start + 1, pairs.length >> 1);
   for (let index = 0; index < pairs.length; index++)
     offset = writeUvarint(text, offset, pairs[index]!);

@@ -50,7 +50,6 @@ export const MAX_SYMBOL_BYTES = 64 * 1024 * 1024;
 
 /** Format bytes of a checkpointed head block. Values up to 3 denote Loki's legacy ordered head. */
 export const LAST_ORDERED_HEAD_FORMAT = 3;
-export const HEAD_UNORDERED = 4;
 export const HEAD_WITH_METADATA = 5;
 
 export function isWrittenFormat(format: number): format is WrittenFormat {

@@ -17,7 +17,7 @@ import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { ENCODINGS, type Encoding, type EncodingName } from "../../ports/codecs.ts";
 import { ChunkBuilder, type ChunkOptions, encodeChunk } from "./builder.ts";
-import { decodeHead } from "./checkpoint.ts";
+import { decodeHead, readCheckpoint } from "./checkpoint.ts";
 import { readBlock, readSymbols, readTable } from "./decode.ts";
 import { chunkKey, filesystemKey } from "./keys.ts";
 import { decodeObject, encodeObject } from "./object.ts";
@@ -142,40 +142,16 @@ test("heads of every format are read", () => {
   check("head format 5", ROWS);
 });
 
-test("toCheckpoint() matches Loki's bytes, and fromCheckpoint() restores them", async () => {
-  const builder = new ChunkBuilder({ ...OPTIONS, format: 4, encoding: ENCODINGS.gzip });
-  appendAll(builder, ROWS);
-  const { data, head } = builder.toCheckpoint();
-  assert.equal(toHex(head), vectors.byVersion["head format 5"]);
+test("readCheckpoint() reads a head of any format with the symbols of its chunk", async () => {
   const name = "v4 chunk in **checkpoint** form, zero blocks (head above goes with it)";
-  // The vector was recorded without compression. Only the encoding byte differs.
-  const expected = fromHex(vectors.byVersion[name]!).with(5, ENCODINGS.gzip);
-  assert.equal(toHex(data), toHex(expected));
-
-  const restored = ChunkBuilder.fromCheckpoint(
-    { data, head },
-    { ...OPTIONS, encoding: ENCODINGS.none },
-  );
-  assert.deepEqual((await readRows(await restored.close())).flat(), ROWS);
-  assert.equal(readTable(await restored.close()).encoding, ENCODINGS.gzip);
-
-  const format3Builder = new ChunkBuilder({ ...OPTIONS, format: 3, encoding: ENCODINGS.none });
-  appendAll(format3Builder, ROWS);
-  assert.equal(
-    toHex(format3Builder.toCheckpoint().head),
-    vectors.byVersion["unordered head, format 4"],
-  );
-});
-
-test("a legacy ordered head is restored in the chunk's format", async () => {
-  const head = fromHex(vectors.byVersion["ordered head (also for v2), format byte 3"]!);
-  const data = new ChunkBuilder({ ...OPTIONS, format: 3, encoding: ENCODINGS.none }).toCheckpoint()
-    .data;
-  const builder = ChunkBuilder.fromCheckpoint(
-    { data, head },
-    { ...OPTIONS, encoding: ENCODINGS.none },
-  );
-  assert.equal(toHex(await builder.close()), vectors.byVersion["v3 chunk, encoding none"]);
+  const read = async (headName: string) => {
+    const [data, head] = [name, headName].map((key) => fromHex(vectors.byVersion[key]!));
+    return (await readCheckpoint({ data: data!, head: head! }, portableCodecs)).flatMap(
+      blockToRows,
+    );
+  };
+  assert.deepEqual(await read("head format 5"), ROWS);
+  assert.deepEqual(await read("ordered head (also for v2), format byte 3"), ROWS_WITHOUT_METADATA);
 });
 
 test("empty lines and timestamps before 1970 are preserved where Loki drops them", async () => {

@@ -107,7 +107,7 @@ export function decodeRunTable(stored: Uint8Array, runCount: number): RunTable {
   return { keys, firstRows, frames };
 }
 
-function describeRows(block: Block): DecodedChunk & { readonly bounds: MsBounds } {
+export function describeRows(block: Block): DecodedChunk & { readonly bounds: MsBounds } {
   const lanes = toLanes(block.times);
   const timesMs = new Float64Array(block.rows);
   let firstMs = Number.POSITIVE_INFINITY;

@@ -13,13 +13,7 @@ import { ABSENT, UNKNOWN } from "../../ports/chunk-index.ts";
 import { Random } from "../../sim/random.ts";
 import { cell, compareFields, hasRow, listRows } from "./testing/compare.ts";
 import { HEX, randomText, randomUuid, times } from "./testing/random-text.ts";
-import {
-  access,
-  GROUP_BUILDERS,
-  indexByMerging,
-  indexChunks,
-  toEntries,
-} from "./testing/segments.ts";
+import { access, GROUP_BUILDERS, indexChunks, toEntries } from "./testing/segments.ts";
 
 const KEYS = ["a", "b", "a_b", "a.b", "\\u0061", "1x", "é", "", "level", "msg", "c", "d", "e", "f"];
 const VALUE_FRAGMENTS = [
@@ -227,29 +221,3 @@ test("searchMetadata() finds every pair, even if its value is not stored in a co
   }
 });
 
-test("an in-memory group finds every metadata pair under its normalized name", async () => {
-  const random = new Random(7);
-  const traces = times(600, () => randomText(random, HEX, 32));
-  const traced = toEntries(traces).map((entry, row) => {
-    const metadata: Label[] = [
-      ["trace.id", traces[row]!],
-      ["level", row % 2 === 0 ? "info" : "é\ufffd"],
-    ];
-    if (row === 7) metadata.push(["trace_id", "repeated name"]);
-    return { ...entry, metadata };
-  });
-  // Only a large group drops unique values.
-  const group = await indexByMerging([traced, toEntries(times(9000, () => ""))]);
-  const search = async (name: string, value: string) =>
-    listRows(await group.searchMetadata(name, value), group.rows);
-  assert.equal(cell((await group.metadata("trace_id"))!, 500), UNKNOWN);
-  assert.deepEqual(await search("trace_id", traces[500]!), [7, 500]);
-  assert.deepEqual(await search("trace_id", "repeated name"), [7]);
-  // The 300 even rows match. Row 7 repeats a name, so every search returns it.
-  assert.equal((await search("level", "info")).length, 301);
-  const levels = (await group.metadata("level"))!;
-  assert.deepEqual(
-    [0, 1, 7, 600].map((row) => cell(levels, row)),
-    ["info", "é\ufffd", UNKNOWN, ABSENT],
-  );
-});

@@ -11,8 +11,8 @@ import type { JsonShape, LogfmtShape } from "../../ports/chunk-index.ts";
 import { JsonShapes } from "./json-shapes.ts";
 import { getLineKernel, type LineKernel } from "./line-kernel.ts";
 import { LogfmtShapes } from "./logfmt-shapes.ts";
-import { type RowCopier, rowListsBytes } from "./row-lists.ts";
-import { FieldColumns, NO_SHAPE, type ParsedFields, parsedFieldsBytes } from "./shapes.ts";
+import type { RowCopier } from "./row-lists.ts";
+import { FieldColumns, NO_SHAPE, type ParsedFields } from "./shapes.ts";
 import { type ParsedTerms, TermIndexBuilder } from "./term-index-builder.ts";
 
 /** Awaited between steps of a few milliseconds, so that other work on the thread can run. */
@@ -26,13 +26,6 @@ export interface ParsedLines {
   readonly logfmt: ParsedFields<LogfmtShape>;
   /** False if size limits left out terms or keys that another parse of the lines might keep. */
   readonly isComplete: boolean;
-}
-
-/** Estimates the memory that the result takes. */
-export function parsedLinesBytes({ terms, json, logfmt }: ParsedLines): number {
-  // A search that ignores case adds a lower-case copy of the terms.
-  const termBytes = 2 * terms.text.length + terms.ends.byteLength + rowListsBytes(terms.rowTerms);
-  return termBytes + parsedFieldsBytes(json) + parsedFieldsBytes(logfmt);
 }
 
 export class LineParser {

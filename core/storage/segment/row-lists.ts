@@ -47,10 +47,6 @@ export function packRowLists(items: Codes, rowEnds: Int32Array): RowLists {
   return { items, counts: toCodes(counts), offsets };
 }
 
-export function rowListsBytes({ items, counts, offsets }: RowLists): number {
-  return items.byteLength + counts.byteLength + offsets.byteLength;
-}
-
 /** Returns the position in `items` at which a row's list starts. */
 export function listStart({ counts, offsets }: RowLists, row: number): number {
   const storedRow = row - (row % ROWS_PER_OFFSET);

@@ -8,13 +8,7 @@ import { rounds } from "../../../fixtures/rounds.ts";
 import { Random } from "../../sim/random.ts";
 import { binaryText, createCheckedSearch, listRows } from "./testing/compare.ts";
 import { BASE62, HEX, LOWER, randomText, randomUuid, times } from "./testing/random-text.ts";
-import {
-  access,
-  GROUP_BUILDERS,
-  indexByMerging,
-  indexChunks,
-  toEntries,
-} from "./testing/segments.ts";
+import { access, GROUP_BUILDERS, indexChunks, toEntries } from "./testing/segments.ts";
 
 const PIECES = [
   "error",
@@ -94,22 +88,7 @@ for (const [name, makeLine] of Object.entries(LINE_GENERATORS)) {
   }
 }
 
-test("an in-memory group finds the exact rows of words and IDs", async () => {
-  const random = new Random(5);
-  const ids = times(300, () => randomUuid(random));
-  const entries = toEntries(ids.map((id, row) => `${row % 3 ? "served" : "timed out"} (${id})`));
-  const search = createCheckedSearch(await indexByMerging([entries]), entries);
-  assert.deepEqual(await search("timed out"), { certain: 100, matching: 100, possible: 100 });
-  assert.equal((await search(ids[200]!)).possible, 1);
-  assert.equal((await search(randomUuid(random))).possible, 0);
-});
 
-test("an in-memory group finds an ID in a line that has too many to index", async () => {
-  const dump = randomText(new Random(6), HEX, 2000);
-  const entries = toEntries(["before", dump, "after"]);
-  const search = createCheckedSearch(await indexByMerging([entries]), entries);
-  assert.equal((await search(dump.slice(900, 932))).possible, 1);
-});
 
 test("searches for words, parts of words and phrases are exact", async () => {
   const random = new Random(1);

@@ -15,14 +15,7 @@ import type { Codes, Shapes } from "../../ports/chunk-index.ts";
 import { joinPlanes, splitPlanes } from "./byte-planes.ts";
 import { unknownColumn } from "./column.ts";
 import { ColumnBuilder, ValueCopier, type ValueDictionary } from "./column-builder.ts";
-import {
-  listStart,
-  packRowLists,
-  type RowCopier,
-  type RowLists,
-  rowListsBytes,
-  toCodes,
-} from "./row-lists.ts";
+import { listStart, packRowLists, type RowCopier, type RowLists, toCodes } from "./row-lists.ts";
 import { NO_SHAPE_CODE, ShapeTable } from "./shape-table.ts";
 
 /** Limits per row group and parser. A line that would exceed one has no shape. */
@@ -319,18 +312,4 @@ export function expandShapes<Shape>(stored: StoredShapes, codes: Codes): Shapes<
   for (const code of stored.unorderedCodes ?? [])
     decoded[code - 1] = { ...decoded[code - 1]!, isUnordered: true };
   return { codes, shapes: [undefined, ...decoded], columnsWithEmptyValues };
-}
-
-/** Estimates of the memory that objects take besides their arrays. */
-const FIELD_OVERHEAD_BYTES = 400;
-const SHAPE_SLOT_BYTES = 32;
-
-/** Estimates the memory that the shapes and values take. */
-export function parsedFieldsBytes(parsed: ParsedFields<AnyShape>): number {
-  const { shapes, codes, values, dictionaries } = parsed;
-  let bytes = codes.byteLength + rowListsBytes(values) + FIELD_OVERHEAD_BYTES * dictionaries.length;
-  for (const shape of shapes) bytes += SHAPE_SLOT_BYTES * shape.length;
-  for (const dictionary of dictionaries)
-    if (dictionary !== undefined) bytes += dictionary.text.length + dictionary.offsets.byteLength;
-  return bytes;
 }

@@ -1,11 +1,9 @@
 /**
- * Encodes and decodes the record that saves one stream and its chunks in a WAL checkpoint. The
+ * Decodes the record in which Loki and formats 1 to 4 save one stream and its chunks in a checkpoint. The
  * record is the type byte 3 followed by a protobuf message. The chunks' bytes are opaque here.
  */
-import { ProtoReader, WIRE } from "../../lib/bytes/proto.ts";
+import { ProtoReader } from "../../lib/bytes/proto.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
-import { uvarintSize } from "../../lib/bytes/varint.ts";
-import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Label, Labels } from "../../model/labels.ts";
 import { RECORD } from "./layout.ts";
@@ -43,20 +41,16 @@ export interface CheckpointChunk {
   readonly flushedAt?: bigint | undefined;
   readonly lastUpdated: bigint;
   readonly closed: boolean;
-  /** Loki sets this on a chunk that it cut at a synchronization point. lokits writes false. */
+  /** Loki sets this on a chunk that it cut at a synchronization point. */
   readonly synced: boolean;
   /** The encoded chunk, without its head block and with an uncompressed symbol table. */
   readonly data: Uint8Array;
   /** The encoded head block: the chunk's open block, which is not yet compressed. */
   readonly head: Uint8Array;
-  /** lokits only: it has blocks and an empty head, and need not be decoded by a replay. */
-  readonly isPart?: boolean | undefined;
-  /** lokits only: it is stored as one chunk with the part before it. */
-  readonly continues?: boolean | undefined;
 }
 
 /** Go's zero time, 0001-01-01T00:00:00Z, in Unix nanoseconds. */
-const GO_ZERO_TIME = -62_135_596_800_000_000_000n;
+export const GO_ZERO_TIME = -62_135_596_800_000_000_000n;
 const SECOND = 1_000_000_000n;
 
 /** Field numbers of the message of a stream. */
@@ -81,95 +75,7 @@ const CHUNK_FIELD = {
   synced: 6,
   data: 7,
   head: 8,
-  // Other readers skip these fields, and store each part as a chunk.
-  isPart: 1001,
-  continues: 1002,
 } as const;
-
-/** Chunk bytes dominate the record, so sizes are computed first and the bytes are copied once. */
-export function encodeCheckpointSeries(
-  out: ByteWriter,
-  series: Omit<CheckpointSeries, "kind">,
-): void {
-  out.u8(RECORD.checkpoint);
-  if (series.tenant !== "") writeString(out, SERIES_FIELD.tenant, series.tenant);
-  writeInt64(out, SERIES_FIELD.fingerprint, series.fingerprint);
-  for (const label of series.labels) {
-    smallMessage.reset();
-    writeString(smallMessage, 1, label[0]);
-    writeString(smallMessage, 2, label[1]);
-    writeMessage(out, SERIES_FIELD.labels, smallMessage);
-  }
-  for (const chunk of series.chunks) writeChunk(out, chunk);
-  writeTimestamp(out, SERIES_FIELD.to, series.to);
-  writeBytes(out, SERIES_FIELD.lastLine, series.lastLine);
-  writeInt64(out, SERIES_FIELD.entryCount, series.entryCount);
-  writeTimestamp(out, SERIES_FIELD.highestTime, series.highestTime);
-}
-
-/** A checkpoint has millions of nested messages, for which a writer each would dominate its cost. */
-const smallMessage = new ByteWriter();
-const scalarFields = new ByteWriter();
-const NOT_FLUSHED = new ByteWriter();
-writeTimestamp(NOT_FLUSHED, CHUNK_FIELD.flushedAt, GO_ZERO_TIME);
-
-function writeChunk(out: ByteWriter, chunk: CheckpointChunk): void {
-  scalarFields.reset();
-  writeTimestamp(scalarFields, CHUNK_FIELD.from, chunk.from);
-  writeTimestamp(scalarFields, CHUNK_FIELD.to, chunk.to);
-  if (chunk.flushedAt === undefined) scalarFields.append(NOT_FLUSHED);
-  else writeTimestamp(scalarFields, CHUNK_FIELD.flushedAt, chunk.flushedAt);
-  writeTimestamp(scalarFields, CHUNK_FIELD.lastUpdated, chunk.lastUpdated);
-  for (const flag of ["closed", "synced", "isPart", "continues"] as const)
-    if (chunk[flag]) writeInt(scalarFields, CHUNK_FIELD[flag], 1);
-  out.uvarint(bytesFieldTag(SERIES_FIELD.chunks));
-  out.uvarint(scalarFields.size + sizeOfBytes(chunk.data) + sizeOfBytes(chunk.head));
-  out.append(scalarFields);
-  writeBytes(out, CHUNK_FIELD.data, chunk.data);
-  writeBytes(out, CHUNK_FIELD.head, chunk.head);
-}
-
-/** Returns the encoded size of a bytes field with a one-byte tag. Proto3 omits an empty field. */
-function sizeOfBytes(value: Uint8Array): number {
-  if (value.length === 0) return 0;
-  return 1 + uvarintSize(value.length) + value.length;
-}
-
-/** A protobuf tag holds the field number above three bits of wire type. */
-function bytesFieldTag(field: number): number {
-  return (field << 3) | WIRE.bytes;
-}
-
-function writeInt64(out: ByteWriter, field: number, value: bigint): void {
-  if (value === 0n) return;
-  out.uvarint((field << 3) | WIRE.varint);
-  out.uvarint64(value);
-}
-
-function writeInt(out: ByteWriter, field: number, value: number): void {
-  if (value === 0) return;
-  out.uvarint((field << 3) | WIRE.varint);
-  if (value > 0) out.uvarint(value);
-  else out.uvarint64(BigInt(value));
-}
-
-function writeString(out: ByteWriter, field: number, value: string): void {
-  out.uvarint(bytesFieldTag(field));
-  out.string(value);
-}
-
-function writeMessage(out: ByteWriter, field: number, message: ByteWriter): void {
-  out.uvarint(bytesFieldTag(field));
-  out.uvarint(message.size);
-  out.append(message);
-}
-
-function writeBytes(out: ByteWriter, field: number, value: Uint8Array): void {
-  if (value.length === 0) return;
-  out.uvarint(bytesFieldTag(field));
-  out.uvarint(value.length);
-  out.raw(value);
-}
 
 /**
  * Decodes a checkpoint record. The byte arrays in the result are views of `record`. Throws Corrupt.
@@ -222,7 +128,6 @@ function readChunk(field: ProtoReader): CheckpointChunk {
   let synced = false;
   let data = EMPTY;
   let head = EMPTY;
-  const extensions: { isPart?: boolean; continues?: boolean } = {};
   while (field.next()) {
     if (field.number === CHUNK_FIELD.from) from = readTimestamp(field.message());
     else if (field.number === CHUNK_FIELD.to) to = readTimestamp(field.message());
@@ -232,12 +137,10 @@ function readChunk(field: ProtoReader): CheckpointChunk {
     else if (field.number === CHUNK_FIELD.synced) synced = field.bool();
     else if (field.number === CHUNK_FIELD.data) data = field.bytes();
     else if (field.number === CHUNK_FIELD.head) head = field.bytes();
-    else if (field.number === CHUNK_FIELD.isPart) extensions.isPart = field.bool();
-    else if (field.number === CHUNK_FIELD.continues) extensions.continues = field.bool();
     else field.skip();
   }
   const flushed = flushedAt === GO_ZERO_TIME ? undefined : flushedAt;
-  return { from, to, flushedAt: flushed, lastUpdated, closed, synced, data, head, ...extensions };
+  return { from, to, flushedAt: flushed, lastUpdated, closed, synced, data, head };
 }
 
 function readLabel(field: ProtoReader): Label {
@@ -249,20 +152,6 @@ function readLabel(field: ProtoReader): Label {
     else field.skip();
   }
   return [name, value];
-}
-
-/** google.protobuf.Timestamp: seconds, which may be negative, and nanoseconds, which may not. */
-function writeTimestamp(out: ByteWriter, field: number, time: bigint): void {
-  let seconds = Number(time / SECOND);
-  let nanos = Number(time % SECOND);
-  if (nanos < 0) {
-    seconds--;
-    nanos += 1e9;
-  }
-  smallMessage.reset();
-  writeInt(smallMessage, 1, seconds);
-  writeInt(smallMessage, 2, nanos);
-  writeMessage(out, field, smallMessage);
 }
 
 function readTimestamp(field: ProtoReader): bigint {

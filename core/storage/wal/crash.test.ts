@@ -6,11 +6,11 @@
  * Each record holds a number, and checkpoints hold the list of all numbers. A number whose write
  * failed may or may not survive.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
-import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Unavailable } from "../../model/errors.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SimDisk } from "../../sim/disk.ts";
@@ -18,18 +18,20 @@ import { type Fault, Faults } from "../../sim/faults.ts";
 import { Random } from "../../sim/random.ts";
 import { writeCheckpoint } from "./checkpoint.ts";
 import { PAGE_SIZE } from "./layout.ts";
-import { encodeSeries } from "./record.ts";
 import { replay } from "./replay.ts";
+import { encodeLokiRecord } from "./testing/loki-records.ts";
 import { WalWriter } from "./writer.ts";
 
 /**
  * Builds a series record that carries `number` as its tenant, padded with a label of `size` bytes.
  */
 function createRecord(number: number, size: number): Uint8Array {
-  const out = new ByteWriter();
   const labels = [["pad", "x".repeat(size)]] as const;
-  encodeSeries(out, { tenant: String(number), series: [{ ref: 1n, labels }] });
-  return out.take();
+  return encodeLokiRecord({
+    kind: "series",
+    tenant: String(number),
+    series: [{ ref: 1n, labels }],
+  });
 }
 
 /** Writes a checkpoint that carries the numbers as JSON in its `lastLine` field. */
@@ -44,7 +46,7 @@ async function checkpointNumbers(disk: SimDisk, index: number, numbers: readonly
     ...zeros,
     lastLine,
   } as const;
-  await writeCheckpoint(disk, index, [record], { segmentSize: 2 * PAGE_SIZE });
+  await writeCheckpoint(disk, index, [encodeLokiRecord(record)]);
 }
 
 /** Replays the numbers and checks that they ascend, as they were logged. */
@@ -60,6 +62,7 @@ async function replayNumbers(disk: SimDisk): Promise<number[]> {
       }
       return;
     }
+    assert.ok(record.kind === "series");
     const number = Number(record.tenant);
     assert.ok(number > last, `${number} after ${last}`);
     last = number;

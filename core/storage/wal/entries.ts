@@ -1,6 +1,6 @@
 /**
  * Encodes and decodes the log entries ("rows") in a write-ahead log record. Each row is a timestamp
- * delta from the record's first entry (`base`), the length-prefixed line, a count of metadata
+ * (in Loki's records, a delta from the first entry's, `base`), the length-prefixed line, a count of metadata
  * pairs, and their names and values. Deltas are computed in 32-bit halves, because a BigInt per row
  * would dominate the cost.
  *
@@ -20,36 +20,22 @@ import type { RowRange } from "../../model/row-range.ts";
 /** Writes the streams of one record. */
 export class RowWriter {
   readonly #out: ByteWriter;
-  readonly #baseLow: number;
-  readonly #baseHigh: number;
-  readonly #delta = new Uint32Array(2);
   readonly #metadataWriter = new MetadataWriter();
 
-  constructor(out: ByteWriter, base: bigint) {
+  constructor(out: ByteWriter) {
     this.#out = out;
-    [this.#baseLow, this.#baseHigh] = splitInt64(base);
   }
 
-  /**
-   * Writes a stream's row count and rows. If `selection` is given, only those rows are written, in
-   * that order. It counts from the start of the range.
-   */
-  write({ batch, first, end }: RowRange, selection: Uint32Array | undefined): void {
+  /** Writes a stream's row count and rows. */
+  write({ batch, first, end }: RowRange): void {
     const { starts, ends, metadata } = batch;
     const out = this.#out;
-    const delta = this.#delta;
     // Each timestamp is viewed as two 32-bit words, low word first.
     const { lanes: timeWords, text } = getViews(batch);
     if (metadata !== undefined) this.#metadataWriter.useSymbols(metadata.symbols);
-    const count = selection === undefined ? end - first : selection.length;
-    out.uvarint(count);
-    for (let index = 0; index < count; index++) {
-      const row = first + (selection === undefined ? index : selection[index]!);
-      const low = timeWords[2 * row]!;
-      delta[0] = low - this.#baseLow;
-      const borrow = low < this.#baseLow ? 1 : 0;
-      delta[1] = timeWords[2 * row + 1]! - this.#baseHigh - borrow;
-      out.varint64From(delta, 0);
+    out.uvarint(end - first);
+    for (let row = first; row < end; row++) {
+      out.varint64From(timeWords, row);
       out.uvarint(ends[row]! - starts[row]!);
       out.copy(text, starts[row]!, ends[row]!);
       if (metadata === undefined) out.u8(0);
@@ -118,23 +104,6 @@ export function createRowEncoding(base: bigint, options: { metadata: boolean }):
   return { baseLow, baseHigh, hasMetadata: options.metadata };
 }
 
-const SKIPPED_TIME = new Uint32Array(2);
-
-/** Skips one stream's rows and returns their count. Throws Corrupt unless they can be read. */
-export function skipRows(cursor: ByteCursor, { hasMetadata }: RowEncoding): number {
-  const count = cursor.uvarint();
-  // A row takes at least two bytes.
-  if (count > cursor.remaining / 2)
-    throw new Corrupt(`${count} entries in ${cursor.remaining} bytes`);
-  for (let row = 0; row < count; row++) {
-    cursor.varint64Into(SKIPPED_TIME, 0);
-    cursor.skip(cursor.uvarint());
-    if (!hasMetadata) continue;
-    for (let left = 2 * cursor.uvarint(); left > 0; left--) cursor.skip(cursor.uvarint());
-  }
-  return count;
-}
-
 const INITIAL_ROWS = 128;
 /** This many of a row's names and values are compared with those of the previous row. */
 const COMPARED_SYMBOLS = 64;
@@ -168,12 +137,16 @@ export class RowReader {
     this.#pairs = columns.subarray(5 * rows + 1);
   }
 
-  /** Reads the row count and the rows at an offset from which `skipRows` has succeeded. */
-  read(offset: number, encoding: RowEncoding): void {
+  /** Reads a row count and the rows, and returns where they end. Throws Corrupt. */
+  read(offset: number, encoding: RowEncoding): number {
     const cursor = this.#cursor;
     cursor.offset = offset;
     const count = cursor.uvarint();
+    // A row takes at least two bytes.
+    if (count > cursor.remaining / 2)
+      throw new Corrupt(`${count} entries in ${cursor.remaining} bytes`);
     this.readRows(cursor.offset, count, encoding);
+    return cursor.offset;
   }
 
   readRows(offset: number, count: number, { baseLow, baseHigh, hasMetadata }: RowEncoding): void {
@@ -223,7 +196,10 @@ export class RowReader {
   #readPairs(row: number, count: number): void {
     const first = 2 * this.#pairStarts[row]!;
     const end = first + 2 * count;
-    if (end > this.#pairs.length) this.#pairs = growArray(this.#pairs, 2 * end);
+    if (end > this.#pairs.length) {
+      if (count > this.#cursor.remaining) throw new Corrupt(`a row has ${count} metadata pairs`);
+      this.#pairs = growArray(this.#pairs, 2 * end);
+    }
     for (let position = first; position < end; position++)
       this.#pairs[position] = this.#readSymbol(2 * ((position - first) % COMPARED_SYMBOLS));
     this.#pairStarts[row + 1] = end >>> 1;

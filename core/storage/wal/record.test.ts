@@ -1,6 +1,7 @@
 /**
- * Tests that WAL records are encoded exactly as by Loki, round-trip, and fail safely when damaged.
+ * Tests that WAL records of Loki are decoded exactly, and fail safely when damaged.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromHex, toHex } from "../../lib/bytes/binary-text.ts";
@@ -10,8 +11,9 @@ import type { Block } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import { Random } from "../../sim/random.ts";
-import { type CheckpointSeries, encodeCheckpointSeries } from "./checkpoint-record.ts";
-import { decodeRecord, type EntriesToLog, encodeEntries, encodeSeries } from "./record.ts";
+import type { CheckpointSeries } from "./checkpoint-record.ts";
+import { decodeRecord, type EntriesGroup } from "./record.ts";
+import { encodeLokiRecord } from "./testing/loki-records.ts";
 
 type Row = readonly [time: bigint, line: string, ...metadata: (readonly [string, string])[]];
 
@@ -68,10 +70,8 @@ function toRows({ rows, times, text, starts, ends, metadata }: Block): Row[] {
   });
 }
 
-function entriesBytes(tenant: string, groups: readonly EntriesToLog[]): Uint8Array {
-  const out = new ByteWriter();
-  encodeEntries(out, tenant, groups);
-  return out.take();
+function entriesBytes(tenant: string, groups: readonly EntriesGroup[]): Uint8Array {
+  return encodeLokiRecord({ kind: "entries", tenant, groups });
 }
 
 const FINGERPRINT = 0x090eb45def17f924n;
@@ -94,27 +94,19 @@ const VECTORS = {
     "030a0466616b6510a4f2dff8de8bad87091a0a0a03666f6f120362617222300a080880e2cfaa06100112060881e2cfaa061a0b088092b8c398feffffff0122060882e2cfaa0628013a0201024201032a060881e2cfaa06320568656c6c6f380342060881e2cfaa06",
 };
 
-test("encodeSeries() matches the recorded bytes and round-trips", () => {
-  const out = new ByteWriter();
-  encodeSeries(out, { tenant: "fake", series: [{ ref: FINGERPRINT, labels: LABELS }] });
-  assert.equal(toHex(out.view()), VECTORS.series);
-  assert.deepEqual(decodeRecord(out.view()), {
+test("decodeRecord() reads a series record", () => {
+  assert.deepEqual(decodeRecord(fromHex(VECTORS.series)), {
     kind: "series",
     tenant: "fake",
     series: [{ ref: FINGERPRINT, labels: LABELS }],
   });
 });
 
-test("encodeEntries() gives the recorded bytes", () => {
-  const bytes = entriesBytes("fake", [{ ref: FINGERPRINT, counter: 3, rows: buildBlock(ROWS) }]);
-  assert.equal(toHex(bytes), VECTORS.entries3);
-});
-
 test("decodeRecord() reads entries of all three types", () => {
   const decodeGroup = (hex: string) => {
     const record = decodeRecord(fromHex(hex));
-    assert.equal(record.kind, "entries");
-    const [group, ...others] = record.kind === "entries" ? record.groups : [];
+    assert.ok(record.kind === "entries");
+    const [group, ...others] = record.groups;
     assert.deepEqual(others, []);
     return { tenant: record.tenant, ...group!, rows: toRows(group!.rows) };
   };
@@ -164,11 +156,8 @@ const CHECKPOINT: CheckpointSeries = {
   highestTime: BASE + SECOND,
 };
 
-test("encodeCheckpointSeries() matches the recorded bytes and round-trips", () => {
-  const out = new ByteWriter();
-  encodeCheckpointSeries(out, CHECKPOINT);
-  assert.equal(toHex(out.view()), VECTORS.checkpoint);
-  assert.deepEqual(decodeRecord(out.view()), CHECKPOINT);
+test("decodeRecord() reads a checkpoint record", () => {
+  assert.deepEqual(decodeRecord(fromHex(VECTORS.checkpoint)), CHECKPOINT);
 });
 
 test("checkpoint records round-trip with pre-1970 times, zeros and large chunks", () => {
@@ -189,9 +178,7 @@ test("checkpoint records round-trip with pre-1970 times, zeros and large chunks"
       entryCount: 0n,
       highestTime: 0n,
     };
-    const out = new ByteWriter();
-    encodeCheckpointSeries(out, series);
-    assert.deepEqual(decodeRecord(out.view()), series, `${size} bytes`);
+    assert.deepEqual(decodeRecord(encodeLokiRecord(series)), series, `${size} bytes`);
   }
 });
 
@@ -205,27 +192,6 @@ test("entries round-trip for any distance between timestamps", () => {
     const record = decodeRecord(bytes);
     assert.deepEqual(record.kind === "entries" && toRows(record.groups[0]!.rows), rows);
   }
-});
-
-test("encodeEntries() writes the selected rows and omits empty streams", () => {
-  const rows = Array.from({ length: 5 }, (_, row): Row => [BigInt(row), `line ${row}`]);
-  const none = { ref: 1n, counter: 9, rows: buildBlock(rows), selection: new Uint32Array() };
-  const some = { ref: 2n, counter: 2, rows: buildBlock(rows), selection: Uint32Array.of(4, 1) };
-  const all = { ref: 3n, counter: 5, rows: buildBlock(rows) };
-  const record = decodeRecord(entriesBytes("t", [none, some, all]));
-  assert.deepEqual(
-    record.kind === "entries" &&
-      record.groups.map(({ ref, counter, rows }) => [ref, counter, toRows(rows)]),
-    [
-      [2n, 2, [rows[4], rows[1]]],
-      [3n, 5, rows],
-    ],
-  );
-  const out = new ByteWriter();
-  assert.equal(encodeEntries(out, "t", [none]), 0);
-  assert.equal(out.size, 0);
-  // The result is the number of rows written: two from `some` and five from `all`.
-  assert.equal(encodeEntries(out, "t", [some, all]), 7);
 });
 
 test("random entries round-trip", () => {

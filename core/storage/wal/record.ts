@@ -1,17 +1,15 @@
 /**
- * Encodes and decodes the WAL records for new streams (series) and for pushed lines (entries).
- * Entries are read in all three of Loki's versions and written in the newest, type 5. Checkpoint
- * records are in checkpoint-record.ts.
+ * Decodes the records of a WAL. Those for new streams (series) and for pushed lines (entries, in three
+ * versions) were written by Loki or in formats 1 to 4.
  */
 
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
-import type { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Label, Labels } from "../../model/labels.ts";
-import { BatchRows, type RowRange, rangeOf } from "../../model/row-range.ts";
+import { BatchRows, type RowRange } from "../../model/row-range.ts";
 import { type CheckpointSeries, decodeCheckpointSeries } from "./checkpoint-record.ts";
-import { createRowEncoding, type RowEncoding, RowReader, RowWriter, skipRows } from "./entries.ts";
+import { createRowEncoding, RowReader } from "./entries.ts";
 import { RECORD } from "./layout.ts";
 import { type Manifest, readManifest } from "./manifest.ts";
 import { type RowsRecord, readRowsRecord } from "./rows-record.ts";
@@ -44,53 +42,13 @@ export interface EntriesGroup {
 
 export type WalRecord = SeriesRecord | EntriesRecord | CheckpointSeries | RowsRecord | Manifest;
 
-/** An entries record whose rows are valid, and still encoded. */
-export interface EncodedEntries extends Omit<EntriesRecord, "groups"> {
-  readonly bytes: Uint8Array;
-  readonly encoding: RowEncoding;
-  readonly groups: readonly EncodedGroup[];
-}
-
-interface EncodedGroup extends Omit<EntriesGroup, "rows"> {
-  /** The number of its rows, and where they begin in the record. */
-  readonly rows: number;
-  readonly offset: number;
-}
-
-export type ScannedRecord = Exclude<WalRecord, EntriesRecord> | EncodedEntries;
-
 /** The type byte of the Prometheus series record nested in Loki's. */
 const PROMETHEUS_SERIES = 1;
 
-export function encodeSeries(out: ByteWriter, record: Omit<SeriesRecord, "kind">): void {
-  out.u8(RECORD.series);
-  out.string(record.tenant);
-  out.u8(PROMETHEUS_SERIES);
-  for (const { ref, labels } of record.series) {
-    out.u64(ref);
-    out.uvarint(labels.length);
-    for (const [name, value] of labels) {
-      out.string(name);
-      out.string(value);
-    }
-  }
-}
-
-/** What one stream adds to an entries record. */
-export interface EntriesToLog {
-  readonly ref: bigint;
-  /** The stream's total entry count after these are appended. */
-  readonly counter: number;
-  readonly rows: Block;
-  /** Indexes of the rows that were accepted, in the order to log them; absent means all. */
-  readonly selection?: Uint32Array | undefined;
-}
-
-/** A group whose rows are a part of the batch of its push or record. */
-export class BatchGroup extends BatchRows implements EntriesGroup, EntriesToLog {
+/** A group whose rows are a part of the batch of its record. */
+class BatchGroup extends BatchRows implements EntriesGroup {
   readonly ref: bigint;
   readonly counter: number;
-  declare selection?: Uint32Array | undefined;
 
   constructor({ batch, first, end }: RowRange, ref: bigint, counter: number) {
     super(batch, first, end);
@@ -99,46 +57,8 @@ export class BatchGroup extends BatchRows implements EntriesGroup, EntriesToLog 
   }
 }
 
-/**
- * Writes an entries record of type 5 and returns its entry count. As in Loki, empty streams are
- * omitted, and nothing is written if all are empty.
- */
-export function encodeEntries(
-  out: ByteWriter,
-  tenant: string,
-  groups: Iterable<EntriesToLog>,
-): number {
-  let entries = 0;
-  let writer: RowWriter | undefined;
-  for (const group of groups) {
-    const { ref, counter, selection } = group;
-    const range = rangeOf(group);
-    const count = selection === undefined ? range.end - range.first : selection.length;
-    if (count === 0) continue;
-    // The first non-empty stream writes the header. Timestamps are stored relative to its first
-    // entry.
-    if (writer === undefined) {
-      const base = range.batch.times[range.first + (selection?.[0] ?? 0)]!;
-      out.u8(RECORD.entries3);
-      out.string(tenant);
-      out.u64(base);
-      writer = new RowWriter(out, base);
-    }
-    entries += count;
-    out.u64(ref);
-    out.size64(counter);
-    writer.write(range, selection);
-  }
-  return entries;
-}
-
 /** Decodes any record. The result shares memory with `bytes`. Throws Corrupt. */
 export function decodeRecord(bytes: Uint8Array): WalRecord {
-  return decodeScanned(scanRecord(bytes));
-}
-
-/** Like `decodeRecord`, but only validates the rows of an entries record. */
-export function scanRecord(bytes: Uint8Array): ScannedRecord {
   const cursor = new ByteCursor(bytes);
   const type = cursor.u8();
   switch (type) {
@@ -147,7 +67,7 @@ export function scanRecord(bytes: Uint8Array): ScannedRecord {
     case RECORD.entries1:
     case RECORD.entries2:
     case RECORD.entries3:
-      return scanEntries(cursor, type);
+      return readEntries(cursor, type);
     case RECORD.checkpoint:
       return decodeCheckpointSeries(bytes);
     case RECORD.rows:
@@ -174,30 +94,21 @@ function readSeries(cursor: ByteCursor): SeriesRecord {
   return { kind: "series", tenant, series };
 }
 
-function scanEntries(cursor: ByteCursor, type: number): EncodedEntries {
+function readEntries(cursor: ByteCursor, type: number): EntriesRecord {
   const tenant = cursor.string();
   const encoding = createRowEncoding(cursor.i64(), { metadata: type === RECORD.entries3 });
-  const groups: EncodedGroup[] = [];
+  const reader = new RowReader(cursor.bytes);
+  const found: { ref: bigint; counter: number; first: number; end: number }[] = [];
   while (cursor.remaining > 0) {
     const ref = cursor.u64();
     const counter = type === RECORD.entries1 ? 0 : cursor.size64();
-    groups.push({ ref, counter, offset: cursor.offset, rows: skipRows(cursor, encoding) });
-  }
-  return { kind: "entries", tenant, bytes: cursor.bytes, encoding, groups };
-}
-
-export function decodeScanned(record: ScannedRecord): WalRecord {
-  if (record.kind !== "entries") return record;
-  const reader = new RowReader(record.bytes);
-  const bounds = [0];
-  for (const { offset } of record.groups) {
-    reader.read(offset, record.encoding);
-    bounds.push(reader.rows);
+    const first = reader.rows;
+    cursor.offset = reader.read(cursor.offset, encoding);
+    found.push({ ref, counter, first, end: reader.rows });
   }
   const batch = reader.take();
-  const groups = record.groups.map(
-    ({ ref, counter }, index) =>
-      new BatchGroup({ batch, first: bounds[index]!, end: bounds[index + 1]! }, ref, counter),
+  const groups = found.map(
+    (group) => new BatchGroup({ batch, ...group }, group.ref, group.counter),
   );
-  return { kind: "entries", tenant: record.tenant, groups };
+  return { kind: "entries", tenant, groups };
 }

@@ -3,6 +3,7 @@
  * are named after the Loki version: "291" is 2.9.1 and "37" is 3.7. A "mixed" WAL has both a
  * checkpoint and later records.
  */
+
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
@@ -13,23 +14,15 @@ import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
-import { encodeCheckpointSeries } from "./checkpoint-record.ts";
 import { frameRecord, padPage } from "./frame.ts";
-import { encodeEntries, encodeSeries, type WalRecord } from "./record.ts";
+import type { WalRecord } from "./record.ts";
 import { type RecordLocation, replay } from "./replay.ts";
+import { encodeLokiRecord } from "./testing/loki-records.ts";
 
 async function readRecords(disk: WalDisk) {
   const records: { record: WalRecord; location: RecordLocation }[] = [];
   const report = await replay(disk, (record, location) => void records.push({ record, location }));
   return { records, report };
-}
-
-function encode(record: WalRecord): Uint8Array {
-  const out = new ByteWriter();
-  if (record.kind === "series") encodeSeries(out, record);
-  else if (record.kind === "checkpoint") encodeCheckpointSeries(out, record);
-  else encodeEntries(out, record.tenant, record.groups);
-  return out.take();
 }
 
 /**
@@ -133,7 +126,8 @@ test("re-encoding the records reproduces every segment byte for byte", async () 
       const segment = segments.get(location.segment) ?? { out: new ByteWriter(), offset: 0 };
       segments.set(location.segment, segment);
       assert.equal(segment.offset, location.offset);
-      segment.offset = frameRecord(segment.out, segment.offset, encode(record));
+      assert.ok(record.kind !== "rows" && record.kind !== "manifest");
+      segment.offset = frameRecord(segment.out, segment.offset, encodeLokiRecord(record));
     }
     for (const [path, { out, offset }] of segments) {
       const size = await disk.size(path);

@@ -5,6 +5,7 @@
  * Damage is "torn" if the end of a segment file cuts off a record, a "hole" if whole segments are
  * missing, and "corrupt" otherwise. Its `what` field is the message.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { recordedWal } from "../../../fixtures/wal/recorded.ts";
@@ -16,25 +17,25 @@ import { Unavailable } from "../../model/errors.ts";
 import { SimDisk } from "../../sim/disk.ts";
 import { Random } from "../../sim/random.ts";
 import { writeCheckpoint } from "./checkpoint.ts";
-import type { CheckpointSeries } from "./checkpoint-record.ts";
 import { frameRecord, padPage } from "./frame.ts";
 import { PAGE_SIZE, SNAPPY_FLAG, ZSTD_FLAG } from "./layout.ts";
-import { encodeSeries } from "./record.ts";
+import type { WalRecord } from "./record.ts";
 import { replay } from "./replay.ts";
+import { encodeLokiRecord } from "./testing/loki-records.ts";
 
 /** A series record identified by its tenant. */
 function encodeRecord(tenant: string): Uint8Array {
-  const out = new ByteWriter();
-  encodeSeries(out, { tenant, series: [{ ref: 1n, labels: [["a", "b"]] }] });
-  return out.take();
+  return encodeLokiRecord({ kind: "series", tenant, series: [{ ref: 1n, labels: [["a", "b"]] }] });
 }
 
-function createCheckpointSeries(tenant: string): CheckpointSeries {
+function createCheckpointSeries(tenant: string): Uint8Array {
   const empty = new Uint8Array();
   const times = { to: 0n, highestTime: 0n };
   const rest = { fingerprint: 1n, labels: [], chunks: [], lastLine: empty, entryCount: 0n };
-  return { kind: "checkpoint", tenant, ...times, ...rest };
+  return encodeLokiRecord({ kind: "checkpoint", tenant, ...times, ...rest });
 }
+
+const getTenant = (record: WalRecord) => ("tenant" in record ? record.tenant : "");
 
 async function put(disk: SimDisk, path: string, bytes: Uint8Array): Promise<void> {
   const file = await disk.append(path);
@@ -61,7 +62,7 @@ const FRAMED_RECORD_BYTES = 7 + encodeRecord("s0r0").length;
 
 async function replayAll(disk: SimDisk) {
   const tenants: string[] = [];
-  const report = await replay(disk, ({ tenant }) => void tenants.push(tenant));
+  const report = await replay(disk, (record) => void tenants.push(getTenant(record)));
   const damage = report.damage.map(({ kind, segment, offset }) => `${kind} ${segment} ${offset}`);
   return { tenants: tenants.join(" "), damage, report };
 }
@@ -229,10 +230,10 @@ test("replay reports records, damage and progress in order, and can be aborted",
   const events: string[] = [];
   await replay(
     disk,
-    async ({ tenant }, { segment, offset }) => {
+    async (record, { segment, offset }) => {
       // Yield once, to check that replay waits for an asynchronous visitor.
       await undefined;
-      events.push(`${tenant} ${segment} ${offset}`);
+      events.push(`${getTenant(record)} ${segment} ${offset}`);
     },
     {
       onDamage: ({ kind, segment, offset }) => events.push(`${kind} ${segment} ${offset}`),

@@ -17,7 +17,7 @@ import {
   segmentName,
   ZSTD_FLAG,
 } from "./layout.ts";
-import { decodeScanned, type ScannedRecord, scanRecord, type WalRecord } from "./record.ts";
+import { decodeRecord, type WalRecord } from "./record.ts";
 import type { Damage } from "./segment-reader.ts";
 import { type RawRecord, readSegment } from "./segment-reader.ts";
 
@@ -33,10 +33,7 @@ export interface RecordLocation {
  * Receives a record and may retain its bytes. A returned promise is awaited, and an error ends the
  * replay.
  */
-export type RecordVisitor<R = WalRecord> = (
-  record: R,
-  location: RecordLocation,
-) => void | Promise<void>;
+export type RecordVisitor = (record: WalRecord, location: RecordLocation) => void | Promise<void>;
 
 export interface ReplayOptions {
   /** What the WAL should hold. Nothing else shows that the end of it is missing. */
@@ -72,18 +69,9 @@ const MAX_REPORTED_DAMAGE = 100;
  * Passes every readable record of the WAL on `disk` to `visit`, and returns the totals and the
  * damage found.
  */
-export function replay(
+export async function replay(
   disk: WalDisk,
   visit: RecordVisitor,
-  options?: ReplayOptions,
-): Promise<ReplayReport> {
-  return replayScanned(disk, (record, location) => visit(decodeScanned(record), location), options);
-}
-
-/** Like `replay`, but leaves it to the visitor to decode the rows that it needs. */
-export async function replayScanned(
-  disk: WalDisk,
-  visit: RecordVisitor<ScannedRecord>,
   options: ReplayOptions = {},
 ): Promise<ReplayReport> {
   const run = new Replay(disk, visit, options);
@@ -141,7 +129,7 @@ async function listSegments(disk: WalDisk, folder: string): Promise<SegmentFile[
 /** The state and counters of one replay. */
 class Replay {
   readonly #disk: WalDisk;
-  readonly #visit: RecordVisitor<ScannedRecord>;
+  readonly #visit: RecordVisitor;
   readonly #options: ReplayOptions;
   readonly #sizes = new Map<string, number>();
   #totalBytes = 0;
@@ -151,7 +139,7 @@ class Replay {
   readonly #counts = { corrupt: 0, torn: 0, hole: 0 };
   readonly #damage: Damage[] = [];
 
-  constructor(disk: WalDisk, visit: RecordVisitor<ScannedRecord>, options: ReplayOptions) {
+  constructor(disk: WalDisk, visit: RecordVisitor, options: ReplayOptions) {
     this.#disk = disk;
     this.#visit = visit;
     this.#options = options;
@@ -242,9 +230,9 @@ class Replay {
   }
 
   #visitRecord(raw: RawRecord, segment: string): void | Promise<void> {
-    let record: ScannedRecord;
+    let record: WalRecord;
     try {
-      record = scanRecord(decompressRecord(raw));
+      record = decodeRecord(decompressRecord(raw));
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
       this.#reportDamage({ kind: "corrupt", segment, offset: raw.offset, what: error.message });

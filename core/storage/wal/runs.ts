@@ -16,8 +16,7 @@ import { createRowEncoding, RowReader, type RowWriter } from "./entries.ts";
 
 /** The key, the size, and the first and last timestamp. The row count follows. */
 const HEADER_SIZE = 28;
-export const RUN_BASE_TIME = 0n;
-const ENCODING = createRowEncoding(RUN_BASE_TIME, { metadata: true });
+const ENCODING = createRowEncoding(0n, { metadata: true });
 
 /** What a metadata pair adds to a chunk's size, as Loki counts it. */
 export const PAIR_BYTES = 8;
@@ -36,7 +35,7 @@ export function writeRun(out: ByteWriter, rows: RowWriter, key: number, range: R
   out.u32(lanes[first]!);
   out.u32(lanes[last + 1]!);
   out.u32(lanes[last]!);
-  rows.write(range, undefined);
+  rows.write(range);
   out.patch32(start + 8, out.size - start - HEADER_SIZE);
 }
 

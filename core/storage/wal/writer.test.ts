@@ -355,3 +355,36 @@ test("a lone client, occasional records and large records are written without a 
   const largeRecords = await measureLatencies([10, 10], { recordBytes: 40_000 });
   assert.deepEqual(new Set(largeRecords.slice(1)), new Set([21]));
 });
+
+test("roll() cuts the log exactly at its call, while earlier and later records wait", async () => {
+  for (let delayMs = 0; delayMs < 14; delayMs++) {
+    const clock = new SimClock();
+    const disk = new SimDisk();
+    const wal = await WalWriter.open(new SlowDisk(disk, clock), { sync: "commit", clock });
+    const calls: Promise<unknown>[] = [];
+    const expected: string[][] = [[], [], []];
+    for (const [segment, texts] of expected.entries()) {
+      for (const name of ["a", "b"]) {
+        await clock.advance(name === "b" ? delayMs : 0);
+        texts.push(`${segment}${name}`);
+        calls.push(wal.log(utf8(texts.at(-1)!)));
+      }
+      calls.push(wal.roll().then((index) => assert.equal(index, segment)));
+    }
+    await clock.advance(1000);
+    await Promise.all(calls);
+    for (const [segment, texts] of expected.entries()) {
+      const path = `0000000${segment}`;
+      const found: string[] = [];
+      await readSegment(
+        { size: await disk.size(path), read: (offset, size) => disk.read(path, offset, size) },
+        {
+          record: ({ bytes }) => void found.push(fromUtf8(bytes)),
+          damage: () => assert.fail(),
+          progress() {},
+        },
+      );
+      assert.deepEqual(found, texts, `${delayMs} ms`);
+    }
+  }
+});

@@ -304,7 +304,7 @@ interface Segment {
   dirty: boolean;
 }
 
-export class SegmentWriter {
+class SegmentWriter {
   /** The batch size limit, which only the records of a single call may exceed. */
   readonly maxBatchSize: number;
   readonly #disk: WalDisk;

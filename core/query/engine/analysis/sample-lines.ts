@@ -11,7 +11,6 @@ import {
   type Stratum,
 } from "../../../analysis/sampling/line-set.ts";
 import { StrideSampler } from "../../../analysis/sampling/stride-sampler.ts";
-import { BufferLease } from "../../../lib/bytes/buffer-pool.ts";
 import { Random } from "../../../lib/bytes/random.ts";
 import { fromUtf8 } from "../../../lib/bytes/text.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
@@ -163,23 +162,17 @@ export async function sampleLines(
       givesUp = mayGiveUp && selection.readsMostChunks;
       return givesUp ? [] : selected;
     };
-    const lease = new BufferLease();
     const request = {
       matchers,
       consumer,
       direction: "forward",
       ...range,
-      lease,
       byStream: true,
       selectSpans,
     } as const;
-    try {
-      for await (const [input, blockTraces] of withTraces(context.scanner.scan(request, context)))
-        for (const part of parts)
-          await addBlock(input, part, selection, findsTraces ? blockTraces : undefined);
-    } finally {
-      lease.end();
-    }
+    for await (const [input, blockTraces] of withTraces(context.scanner.scan(request, context)))
+      for (const part of parts)
+        await addBlock(input, part, selection, findsTraces ? blockTraces : undefined);
     return !givesUp;
   }
 

@@ -4,7 +4,6 @@
  * about one block per stream. Equal timestamps are ordered by stream fingerprint, then by arrival.
  */
 
-import { BufferLease } from "../../../lib/bytes/buffer-pool.ts";
 import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { labelValue } from "../../../lib/labels/labels.ts";
@@ -197,19 +196,14 @@ async function* mergeRows<T extends TimedRow>(
 ): AsyncGenerator<readonly T[]> {
   const { request, limit, budget, context } = input;
   const pacer = new Pacer(context.clock, context.signal);
-  const lease = new BufferLease();
   const cutoff = limit <= MAX_CUTOFF_LINES ? { time: undefined } : undefined;
   const batchLines = new WeakMap<StreamId, number>();
-  const scanned = scanAsRuns({ ...request, lease, cutoff, limit }, context, (block, rows) =>
+  const scanned = scanAsRuns({ ...request, cutoff, limit }, context, (block, rows) =>
     createRowReader(block, rows, input, take, batchLines),
   );
   const runs = listCached === undefined ? scanned : prependCached(scanned, listCached, request);
-  try {
-    const { direction } = request;
-    yield* mergeRuns(runs, { direction, size, limit, cutoff, budget, pacer });
-  } finally {
-    lease.end();
-  }
+  const { direction } = request;
+  yield* mergeRuns(runs, { direction, size, limit, cutoff, budget, pacer });
 }
 
 /** Adds a run of cached rows to a backward scan. They are known once the scan has begun. */

@@ -2,7 +2,6 @@
  * Reads the rows that pass a log query's pipeline, for consumers that need no time order, such as
  * `sort` and counts. Only one block is in use at a time.
  */
-import { BufferLease } from "../../../lib/bytes/buffer-pool.ts";
 import type { MatchedRows } from "../../../logql/stages/matched-rows.ts";
 import type { Grouping } from "../../../logql/syntax/ast.ts";
 import type { StreamBlock } from "../../../model/block.ts";
@@ -19,19 +18,14 @@ export async function* readUnorderedRows(
   request: ScanRequest,
   context: QueryContext,
 ): AsyncGenerator<{ input: StreamBlock; matches: MatchedRows }> {
-  const lease = new BufferLease();
-  try {
-    const scan = (pass: StreamPass) =>
-      context.scanner.scan({ ...request, lease, byStream: true, pass }, context);
-    for await (const input of readInPasses(scan, { ...request, kind: "unordered" }, context)) {
-      const range = rowsWithin(input.block, request.from, request.through);
-      if (range.first === range.end) continue;
-      const matches = await pipeline.run(input, range);
-      context.stats.postFilterLines += matches.count;
-      yield { input, matches };
-    }
-  } finally {
-    lease.end();
+  const scan = (pass: StreamPass) =>
+    context.scanner.scan({ ...request, byStream: true, pass }, context);
+  for await (const input of readInPasses(scan, { ...request, kind: "unordered" }, context)) {
+    const range = rowsWithin(input.block, request.from, request.through);
+    if (range.first === range.end) continue;
+    const matches = await pipeline.run(input, range);
+    context.stats.postFilterLines += matches.count;
+    yield { input, matches };
   }
 }
 

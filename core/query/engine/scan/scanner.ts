@@ -4,7 +4,6 @@
  * to aggregate-scan.ts for a metric query.
  */
 
-import { BufferLease } from "../../../lib/bytes/buffer-pool.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { deriveSignal } from "../../../lib/concurrency/scheduler.ts";
 import { filterPass } from "../../../lib/labels/stream-pass.ts";
@@ -195,7 +194,7 @@ export class SourceScanner implements Scanner {
     const { allowsPushdown } = context;
     const needsText = plan.consumers.some(({ textReason }) => textReason !== undefined);
     const locatesChunks = !needsText || (cache !== undefined && plan.consumers.every(mayExtract));
-    const select = { matchers, from, through, pass, lease: new BufferLease() };
+    const select = { matchers, from, through, pass };
     const hints = {
       literals: plan.literals,
       byStream: true,
@@ -219,7 +218,6 @@ export class SourceScanner implements Scanner {
       for (const { count } of unlisted) context.stats.streams += count;
     } finally {
       cancel();
-      select.lease.end();
     }
   }
 

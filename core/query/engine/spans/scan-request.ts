@@ -2,7 +2,6 @@
 
 import type { StreamBlock, StreamId } from "../../../model/block.ts";
 import type { Matcher } from "../../../model/matcher.ts";
-import type { ReadLease } from "../../../model/read-lease.ts";
 import type { Span, StreamPass } from "../../../ports/log-source.ts";
 import type { Direction } from "../../../ports/query-service.ts";
 import type { LogConsumer } from "../plan/physical.ts";
@@ -19,8 +18,6 @@ export interface ScanRequest {
    * drop.
    */
   readonly consumer?: LogConsumer;
-  /** A lease on the blocks' buffers. The blocks must not be used after the lease ends. */
-  readonly lease?: ReadLease;
   /**
    * Set if the consumer needs no time order. Only the rows of one stream that share a timestamp
    * then keep their order.

@@ -19,7 +19,6 @@ import {
 } from "../../../cluster/rpc/snapshot.ts";
 import type { Ingester } from "../../../ingest/ingester/ingester.ts";
 import { listCopies, type StreamCopies } from "../../../ingest/ingester/stream-copies.ts";
-import { BufferLease } from "../../../lib/bytes/buffer-pool.ts";
 import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { waitAtMost } from "../../../lib/concurrency/timeout.ts";
@@ -94,7 +93,6 @@ export async function* serveSnapshot(
     throw new BadRequest(`this ingester runs release ${deps.release}, not ${opening?.release}`);
   // This throws until the WAL has been replayed.
   deps.getStatus?.();
-  const lease = new BufferLease();
   const memory = deps.memory?.createReservation() ?? unlimitedMemory();
   let admitted = NOT_COUNTED;
   let isUnlisted = false;
@@ -117,7 +115,6 @@ export async function* serveSnapshot(
       ...(opening.shards.length > 0 && { wants: compileShards(opening.shards) }),
       pass: pass && { ...pass, maxStreams: 0 },
       signal,
-      lease,
       memory,
     };
     const pacer = new Pacer(deps.clock, signal);
@@ -142,7 +139,6 @@ export async function* serveSnapshot(
     if (!(error instanceof TooManyStreams)) throw error;
     yield { tooManyStreams: error.streams, isLast: true };
   } finally {
-    lease.end();
     memory.close();
     admitted.end();
   }

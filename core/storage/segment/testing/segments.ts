@@ -11,14 +11,10 @@ import { newScanStats } from "../../../model/stats.ts";
 import { nsToMs, nsToMsCeil } from "../../../model/time.ts";
 import type { IndexAccess, IndexedChunk, RowGroup } from "../../../ports/chunk-index.ts";
 import { ENCODINGS } from "../../../ports/codecs.ts";
-import { createSpillFile } from "../../../sim/spill-file.ts";
 import { writeChunk } from "../../chunk/encode.ts";
 import { SymbolTable } from "../../chunk/symbol-table.ts";
+import { describeRows } from "../../part/part-index.ts";
 import { SegmentBuilder, type SegmentInput } from "../builder.ts";
-import { extractLines } from "../extract-lines.ts";
-import { MemoryGroup } from "../memory-group.ts";
-import { MAX_ROWS } from "../memory-group-builder.ts";
-import { GroupTaskBuilder, runGroupTask } from "../memory-group-task.ts";
 import { openSegment } from "../reader.ts";
 
 /** The query context that every read of an index requires. */
@@ -125,45 +121,12 @@ export async function indexInputs(inputs: SegmentInput[]) {
 
 type Chunks = readonly (readonly TestEntry[])[];
 
-/** The task and its result are cloned, as between threads. */
-async function build(builder: GroupTaskBuilder): Promise<MemoryGroup> {
-  const data = await runGroupTask(structuredClone(builder.finish()), () => {});
-  return new MemoryGroup(structuredClone(data));
-}
-
-async function indexInMemory(chunks: Chunks): Promise<MemoryGroup> {
-  const builder = new GroupTaskBuilder();
-  for (const entries of chunks) builder.addLines(blockOf(entries), MAX_ROWS);
-  return await build(builder);
-}
-
-/** Indexes pieces of the entries in separate groups, each after some rows that are not wanted. */
-async function indexInPieces(entries: readonly TestEntry[]) {
-  const pieceRows = Math.ceil(entries.length / 3);
-  const unwanted = entries.slice(-45);
-  const pieces = [];
-  for (let first = 0; first < entries.length; first += pieceRows) {
-    const group = await indexInMemory([unwanted, entries.slice(first, first + pieceRows)]);
-    pieces.push({ group, firstRow: unwanted.length, rows: group.rows - unwanted.length });
-  }
-  return pieces;
-}
-
-/** Builds an in-memory row group by merging smaller ones, as an ingester does. */
-export async function indexByMerging(chunks: Chunks): Promise<MemoryGroup> {
-  const builder = new GroupTaskBuilder();
-  for (const { group, firstRow, rows } of (await Promise.all(chunks.map(indexInPieces))).flat())
-    builder.addRange(await group.load(), firstRow, firstRow + rows);
-  return await build(builder);
-}
-
-/** Builds a stored group from chunks whose lines, except the last few, were parsed in memory. */
-async function indexByFlushing(chunks: Chunks): Promise<RowGroup> {
-  const inputs = chunks.map(async (entries) => ({
-    ...makeChunk(entries),
-    parsed: await extractLines(await indexInPieces(entries.slice(0, -70)), () => {}),
-  }));
-  return (await indexInputs(await Promise.all(inputs))).group;
+/** Builds a row group as the index of a part has it. */
+async function indexAsPart(chunks: Chunks): Promise<RowGroup> {
+  const builder = new SegmentBuilder(portableCodecs);
+  for (const entries of chunks)
+    await builder.addRows(describeRows(blockOf(entries)), { startsGroup: false });
+  return (await openSegment(memorySource((await builder.finish()).bytes), access)).groups[0]!;
 }
 
 /** Builds a stored group by copying each chunk from a segment that also has an unwanted one. */
@@ -182,25 +145,9 @@ async function indexByCopying(chunks: Chunks): Promise<RowGroup> {
   return segment.find(inputs[0]!.fingerprint, inputs[0]!.ref)!.group;
 }
 
-/** Moves an in-memory group to a file. Its cache is too small to keep all sections. */
-async function spill(group: MemoryGroup): Promise<MemoryGroup> {
-  const cache = new MemoryCache().region("sections", { maxBytes: 16 << 10 });
-  await group.spill({ write: async (bytes) => createSpillFile(bytes), cache });
-  return group;
-}
-
-async function indexBySpilling(chunks: Chunks): Promise<RowGroup> {
-  const source = await spill(await indexByMerging(chunks));
-  const builder = new GroupTaskBuilder();
-  builder.addRange(await source.load(), 0, source.rows);
-  return await spill(await build(builder));
-}
-
 /** Every way in which chunks become a row group. */
 export const GROUP_BUILDERS: Record<string, (chunks: Chunks) => Promise<RowGroup>> = {
   stored: async (chunks) => (await indexChunks(chunks)).group,
-  "merged in memory": indexByMerging,
-  "spilled, merged and spilled again": indexBySpilling,
-  "flushed from memory": indexByFlushing,
+  "of a part": indexAsPart,
   "copied from segments": indexByCopying,
 };

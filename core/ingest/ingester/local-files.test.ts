@@ -1,0 +1,272 @@
+/** Tests the files in the WAL directory: damage, a full disk, deleted text, and older formats. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { RECORDED, recordedWal } from "../../../fixtures/wal/recorded.ts";
+import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { portableCodecs } from "../../lib/compress/codecs.ts";
+import { configureFastPaths } from "../../model/fast-paths.ts";
+import { checkTenant } from "../../model/tenant.ts";
+import { nsToMs } from "../../model/time.ts";
+import { SimDisk } from "../../sim/disk.ts";
+import { Random } from "../../sim/random.ts";
+import { decodeSection } from "../../storage/part/section.ts";
+import { LOWER, randomText } from "../../storage/segment/testing/random-text.ts";
+import { FORMAT_GUARD } from "../../storage/wal/layout.ts";
+import type { Part } from "../recent/part.ts";
+import { readChunks, SECOND, START, Testbed } from "./testing/testbed.ts";
+import { readWalLines } from "./wal-lines.ts";
+
+const TENANTS = ["a", "b"];
+const LOG_ROUND = 3;
+/** Each round but the last becomes a part. The stream "once" is only in the first. */
+const ENTRIES = [0, 1, 2, LOG_ROUND].flatMap((round) =>
+  TENANTS.flatMap((tenant) =>
+    ["x", "y", ...(round === 0 ? ["once"] : [])].map((app) => {
+      const time = START + BigInt(1 + 100 * round) * SECOND;
+      return { round, tenant, app, time, line: `${tenant} ${app} ${round}` };
+    }),
+  ),
+);
+type Entry = (typeof ENTRIES)[number];
+
+async function fill(testbed = new Testbed()): Promise<Testbed> {
+  await testbed.start();
+  for (const [index, { round, tenant, app, time, line }] of ENTRIES.entries()) {
+    await testbed.push(tenant, app, [[time, line]]);
+    if (ENTRIES[index + 1]?.round === round + 1) await testbed.index();
+  }
+  return testbed;
+}
+
+/** Asserts that no line is invented or repeated, and that each missing one is allowed and reported. */
+async function assertLines(testbed: Testbed, mayBeLost = (_: Entry) => false): Promise<void> {
+  for (const tenant of TENANTS) {
+    const lines = (await testbed.query(tenant)) as string[];
+    const own = ENTRIES.filter((entry) => entry.tenant === tenant);
+    const found = own.filter(({ line }) => lines.includes(line));
+    assert.deepEqual(lines, found.map(({ line }) => line).sort());
+    for (const entry of own.filter((entry) => !found.includes(entry))) {
+      assert.ok(mayBeLost(entry), `${entry.line} is lost`);
+      const { fromMs = 0, throughMs = 0, tenants = [] } = testbed.lifecycle.losses!.current ?? {};
+      const isInRange = nsToMs(entry.time) >= fromMs && nsToMs(entry.time) <= throughMs;
+      assert.ok(isInRange && tenants.includes(tenant), `the loss of ${entry.line} is not reported`);
+    }
+  }
+}
+
+const flip = (disk: SimDisk, path: string, offset: number) =>
+  disk.corrupt(path, (bytes) => bytes.with(offset, bytes.at(offset)! ^ 1));
+const inFirstPart = ({ round }: Entry) => round === 0;
+const getTables = ({ directory }: Part) => directory.tenants.get("a")!;
+
+const DAMAGE: Record<
+  string,
+  [(disk: SimDisk, part: Part) => unknown, ((entry: Entry) => boolean)?]
+> = {
+  "a segment": [(disk) => flip(disk, "00000003", 20), ({ round }) => round === LOG_ROUND],
+  "the manifest": [(disk) => flip(disk, "checkpoint.000002/00000000", 9)],
+  "a missing checkpoint": [(disk) => disk.remove("checkpoint.000002")],
+  "a frame": [
+    (disk, { path }) => flip(disk, path, 9),
+    (entry) => inFirstPart(entry) && entry.tenant === "a",
+  ],
+  "the shares": [(disk, part) => flip(disk, part.path, getTables(part).shares.start), inFirstPart],
+  "the declarations": [
+    (disk, part) => flip(disk, part.path, getTables(part).declarations.start),
+    inFirstPart,
+  ],
+  "the directory": [(disk, { path }) => flip(disk, path, -15), inFirstPart],
+  "a shortened part": [
+    (disk, { path }) => disk.corrupt(path, (bytes) => bytes.slice(0, 20)),
+    inFirstPart,
+  ],
+  "a missing part": [(disk, { path }) => disk.remove(path), inFirstPart],
+  "an index": [(disk, { path }) => disk.corrupt(`${path}.index`, (bytes) => bytes.fill(7))],
+  "a missing index": [(disk, { path }) => disk.remove(`${path}.index`)],
+};
+
+/** What meets the damage first. */
+const DISCOVERIES: Record<string, (testbed: Testbed) => Promise<unknown>> = {
+  "a start": (testbed) => testbed.restart("process"),
+  "a flush": (testbed) => testbed.lifecycle.flusher.flush(),
+  "a late line": (testbed) =>
+    testbed.push("b", "x", [[START + SECOND, "b x 0"]]).then(() => testbed.index()),
+  async "a query"(testbed) {
+    for (const tenant of TENANTS)
+      await testbed
+        .query(tenant, '{app=~".+"} |= " "')
+        .catch(({ message }) => assert.match(message, /is damaged/));
+  },
+  async "a delete request"({ lifecycle }) {
+    await lifecycle.flushSelected(({ stream }) => stream.labelText.includes("y"));
+    await lifecycle.purgeStoredLines(TENANTS.map((tenant) => checkTenant(tenant)));
+  },
+};
+
+for (const [kind, [damage, mayBeLost]] of Object.entries(DAMAGE)) {
+  for (const [discovery, discover] of Object.entries(DISCOVERIES)) {
+    test(`damage to ${kind}, met by ${discovery}, costs only that file's lines and stalls nothing`, async () => {
+      // Without a checkpoint, a start finds what the running ingester had no need to read.
+      for (const isKilled of [false, true]) {
+        const testbed = await fill();
+        await damage(testbed.disk, testbed.ingester.lines.parts[0]!);
+        await discover(testbed);
+        await testbed.wait(6);
+        if (isKilled) await testbed.restart("process");
+        await testbed.lifecycle.flusher.flush();
+        await assertLines(testbed, mayBeLost);
+        await testbed.lifecycle.acceptLoss();
+        await testbed.restart();
+        assert.equal(testbed.lifecycle.losses!.current, undefined);
+        assert.deepEqual(await testbed.disk.list("parts"), []);
+      }
+    });
+  }
+}
+
+test("a chunk whose only rows were in a damaged frame does not return after a start", async () => {
+  const testbed = await new Testbed().start();
+  await testbed.push("a", "x", [[START, "x".repeat(70_000)]]);
+  await testbed.push("a", "y", [[START, "kept"]]);
+  await testbed.ingester.seal();
+  flip(testbed.disk, testbed.ingester.lines.parts[0]!.path, 9);
+  await assert.rejects(testbed.query("a"), /is damaged/);
+  await testbed.wait(6);
+  await testbed.restart();
+  await testbed.lifecycle.flusher.flush();
+  assert.deepEqual(await testbed.query("a"), ["kept"]);
+});
+
+test("rows whose stream was named only in two lost parts are reported as lost", async () => {
+  const testbed = await fill();
+  for (const { path } of testbed.ingester.lines.parts.slice(0, 2)) {
+    await testbed.disk.remove(path);
+    await assert.rejects(testbed.query("a"), /is damaged/);
+    await testbed.wait(6);
+  }
+  await testbed.lifecycle.acceptLoss();
+  await testbed.restart();
+  await assertLines(testbed, () => true);
+});
+
+test("a failed read is no loss, and is repeated", async () => {
+  const testbed = await fill();
+  testbed.disk.faults.add({ op: "read", path: "parts/*" });
+  await assert.rejects(testbed.query("a"), /EIO/);
+  await assert.rejects(testbed.lifecycle.flusher.flush(), /EIO/);
+  await testbed.wait(6);
+  testbed.disk.faults.clear();
+  await assertLines(testbed);
+  await testbed.restart();
+  await assertLines(testbed);
+  assert.equal(testbed.lifecycle.losses!.current, undefined);
+});
+
+test("an ingester starts on a full disk, answers queries, and frees the disk by a flush", async () => {
+  const testbed = await fill(new Testbed(new SimDisk({ capacity: 1 << 20 })));
+  const fillDisk = async () => (await testbed.disk.append("other")).write(new Uint8Array(1 << 20));
+  for (const name of await testbed.disk.list("parts"))
+    if (name.endsWith(".index")) await testbed.disk.remove(`parts/${name}`);
+  await assert.rejects(fillDisk(), /ENOSPC/);
+  await testbed.restart("process");
+  await assertLines(testbed);
+  await assert.rejects(testbed.push("c", "x", [[START, "line"]]), /ENOSPC/);
+  await testbed.wait(20);
+  assert.deepEqual(await testbed.disk.list("parts"), []);
+  await testbed.disk.remove("other");
+  await testbed.push("c", "x", [[START, "line"]]);
+  await testbed.restart();
+  await assertLines(testbed);
+  assert.deepEqual(await testbed.query("c"), ["line"]);
+  assert.equal(testbed.lifecycle.losses!.current, undefined);
+});
+
+for (const variant of ["at once", "after a kill", "after chunk_retain_period"]) {
+  test(`deleted text leaves the log, the parts and their indexes ${variant}`, async () => {
+    const chunkRetainPeriodMs = variant.includes("retain") ? 20_000 : 0;
+    const testbed = await new Testbed(undefined, { chunkRetainPeriodMs }).start();
+    const secret = randomText(new Random(1), LOWER, 12);
+    for (let round = 1n; round <= 3n; round++) {
+      await testbed.push("a", "deleted", [[START + round, `key=${secret}`]]);
+      await testbed.push("a", "kept", [[START + round, "line ".repeat(100)]]);
+      if (round < 3n) await testbed.index();
+    }
+    const findSecret = async () => {
+      const files = await testbed.readFiles();
+      const hasSecret = (bytes: Uint8Array) => fromUtf8(bytes).includes(secret);
+      for (const { path, directory } of testbed.ingester.lines.parts)
+        files.set(path, decodeSection(files.get(path)!.subarray(0, directory.frames.offsets[1])));
+      return [...files].filter(([, bytes]) => hasSecret(bytes)).map(([path]) => path);
+    };
+    const oldPaths = testbed.ingester.lines.parts.flatMap(({ path }) => [path, `${path}.index`]);
+    assert.ok((await findSecret()).length >= 3);
+    await testbed.lifecycle.flushSelected(({ stream }) => stream.labelText.includes("deleted"));
+    await testbed.lifecycle.purgeStoredLines([checkTenant("a")]);
+    if (variant.includes("kill")) await testbed.restart();
+    await testbed.wait(45);
+    assert.deepEqual(await findSecret(), []);
+    // An index may hold the text compressed.
+    assert.deepEqual(
+      [...(await testbed.readFiles()).keys()].filter((path) => oldPaths.includes(path)),
+      [],
+    );
+    assert.equal(await testbed.query("a", 'count_over_time({app="kept"} [1h])'), 3);
+  });
+}
+
+test("the guard file exists from the first acknowledged line until a stop has stored everything", async () => {
+  const testbed = await new Testbed().start();
+  const isGuarded = async () => (await testbed.disk.list("")).includes(FORMAT_GUARD);
+  assert.equal(await isGuarded(), false);
+  await testbed.push("a", "x", [[START, "line"]]);
+  await testbed.restart();
+  assert.equal(await isGuarded(), true);
+  await testbed.lifecycle.stop({ flush: false });
+  await testbed.start();
+  testbed.objects.faults.add({ op: "put" });
+  await assert.rejects(testbed.lifecycle.stop({ flush: true }));
+  assert.equal(await isGuarded(), true);
+  testbed.objects.faults.clear();
+  await testbed.start();
+  await testbed.lifecycle.stop({ flush: true });
+  assert.equal(await isGuarded(), false);
+  assert.deepEqual(await testbed.disk.list("parts"), []);
+  const { records } = await readWalLines(testbed.disk, () => {}, { codecs: portableCodecs });
+  assert.equal(records, 0);
+});
+
+for (const name of RECORDED) {
+  test(`Loki's WAL "${name}" opens whole, wherever a kill ends its first read`, async (t) => {
+    configureFastPaths("parts.bufferBytes=20000");
+    t.after(() => configureFastPaths(""));
+    const recorded = await recordedWal(name);
+    const expected = new Set<string>();
+    const visit = (lines: Iterable<{ time: bigint; line: string }>) => {
+      for (const { time, line } of lines) expected.add(`${time} ${line}`);
+    };
+    await readWalLines(recorded, visit, { codecs: portableCodecs });
+    assert.ok(expected.size >= 900);
+    for (const op of ["write", "sync", "rename", "remove"]) {
+      for (let nth = 1, isKilled = true; isKilled; nth++) {
+        const testbed = new Testbed(recorded.copy());
+        const { disk } = testbed;
+        disk.faults.add({ op, nth, stop: true, writtenFraction: 0.5 });
+        await testbed.start().catch(({ message }) => assert.match(message, /EIO|stopped/));
+        isKilled = await disk.list("").then(
+          () => false,
+          () => true,
+        );
+        await testbed.restart();
+        const rows = (await readChunks(testbed.ingester)).flatMap(({ rows }) => rows);
+        assert.deepEqual(
+          rows.map(([time, line]) => `${time} ${line}`).sort(),
+          [...expected].sort(),
+          `${op} ${nth}`,
+        );
+        assert.equal(testbed.lifecycle.wasWalDamaged, false, `${op} ${nth}`);
+        assert.ok((await disk.list("")).includes(FORMAT_GUARD));
+      }
+    }
+  });
+}
