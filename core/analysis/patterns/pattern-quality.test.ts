@@ -22,7 +22,7 @@ function observe(store: PatternStore, stream: StreamId, line: string): void {
   const text = utf8(line);
   const offsets = { starts: Uint32Array.of(0), ends: Uint32Array.of(text.length) };
   const block = { rows: 1, times: BigInt64Array.of(NOW), text, ...offsets };
-  store.observe(SINGLE_TENANT, stream, block, undefined);
+  store.observe(SINGLE_TENANT, stream, block);
 }
 
 /** Returns the patterns of the lines, each with its line count. */

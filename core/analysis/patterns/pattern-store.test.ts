@@ -38,15 +38,11 @@ function setUp(settings: Partial<PatternSettings> = {}) {
   return {
     store,
     clock,
-    add(
-      labels: Record<string, string>,
-      lines: readonly (readonly [number, string])[],
-      accepted?: Uint32Array,
-    ) {
+    add(labels: Record<string, string>, lines: readonly (readonly [number, string])[]) {
       const key = JSON.stringify(labels);
       const stream = streams.get(key) ?? { labels: createLabels(labels), fingerprint: 1n };
       streams.set(key, stream);
-      store.observe(SINGLE_TENANT, stream, createBlock(lines), accepted);
+      store.observe(SINGLE_TENANT, stream, createBlock(lines));
     },
     async query({
       stepSeconds = 10,
@@ -131,7 +127,7 @@ test("patterns are split by level, taken from metadata, then the line, then the 
     [0, "info c"],
   ]);
   const stream = { labels: createLabels({ b: "1" }), fingerprint: 2n };
-  store.observe(SINGLE_TENANT, stream, { ...block, metadata }, undefined);
+  store.observe(SINGLE_TENANT, stream, { ...block, metadata });
   assert.deepEqual((await query()).sort(), [
     ["error", "ERROR: took <_>", "0:1"],
     ["error", "level=error took=<_>", "0:1"],
@@ -144,20 +140,14 @@ test("patterns are split by level, taken from metadata, then the line, then the 
   ]);
 });
 
-test("only accepted rows are counted, and empty or long lines are not", async () => {
+test("empty or long lines are not counted", async () => {
   const { add, query } = setUp({ maxLineBytes: 10 });
-  add(
-    { a: "1" },
-    [
-      [0, "one"],
-      [0, "two"],
-      [0, "three"],
-      [0, ""],
-      [0, "x".repeat(11)],
-    ],
-    // Every row except "two" is accepted.
-    Uint32Array.of(0, 2, 3, 4),
-  );
+  add({ a: "1" }, [
+    [0, "one"],
+    [0, "three"],
+    [0, ""],
+    [0, "x".repeat(11)],
+  ]);
   assert.deepEqual((await query()).map(([, pattern]) => pattern).sort(), ["one", "three"]);
 });
 

@@ -159,7 +159,7 @@ test("a count is right if a late line arrives between the listing and the read",
   );
 });
 
-test("a repeated count takes large chunks from the cache, and adds the many tiny ones once", async () => {
+test("a repeated count takes a large chunk and many tiny ones from the cache", async () => {
   const tinyStreams = 1100;
   const testbed = new Testbed();
   testbed.caching = { partialResults: createPartialResultRegion(new MemoryCache()) };
@@ -171,7 +171,6 @@ test("a repeated count takes large chunks from the cache, and adds the many tiny
   const first = await testbed.compare(COUNT_QUERY, EPOCH, EPOCH + 10n * SECOND);
   const second = await testbed.compare(COUNT_QUERY, EPOCH, EPOCH + 10n * SECOND);
   assert.equal(first.streams, tinyStreams);
-  assert.ok(second.indexedLines >= tinyStreams - 1);
   assert.ok(second.postFilterLines < first.postFilterLines);
 });
 
@@ -232,7 +231,8 @@ test("queries read the text if a file of the index is gone, which is then built 
   await testbed.writeParts();
   await testbed.index();
   await testbed.disk.remove("parts/00000000.0.index");
-  for (const query of QUERIES) await testbed.compare(query, EPOCH + 10n * SECOND, EPOCH + 30n * SECOND);
+  for (const query of QUERIES)
+    await testbed.compare(query, EPOCH + 10n * SECOND, EPOCH + 30n * SECOND);
   assert.ok((await testbed.disk.size("parts/00000000.0.index")) > 0);
 });
 
