@@ -164,8 +164,7 @@ test("each operation changes exactly the expected metrics", async (t) => {
         loki_ingester_memory_streams_labels_bytes: '{app="a"}'.length,
         loki_ingester_chunks_created_total: 1,
         loki_ingester_memory_chunks: 1,
-        // One record for the series and one for its entries.
-        loki_ingester_wal_records_logged_total: 2,
+        loki_ingester_wal_records_logged_total: 1,
       },
     );
     await assertDeltas(

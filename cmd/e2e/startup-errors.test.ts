@@ -46,6 +46,7 @@ test("a second server on the same WAL fails to start, and the first keeps runnin
     assert.deepEqual((await readdir(join(cwd, "lokits-data/wal"))).sort(), [
       "00000000",
       "00000000.acked",
+      "checkpoint.999999999",
       "identity.json",
       "lokits.lock",
     ]);
