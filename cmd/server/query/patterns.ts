@@ -19,7 +19,9 @@ import {
   servePatternIngester,
 } from "../../../core/server/grpc/patterns/service.ts";
 import type { Module } from "../../../core/server/lifecycle/module.ts";
+import { chooseBudgetBytes, choosePatternBytes } from "../../../core/server/roles/memory.ts";
 import { filtersByTenant } from "../../../core/storage/deletes/filter.ts";
+import { memoryLimit } from "../../platform/memory.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Deletes } from "../compactor/deletes.ts";
@@ -41,7 +43,7 @@ export class PatternDetection {
       maxClusters: config.number(configKey("max_clusters")),
       maxLineBytes: config.number(configKey("max_allowed_line_length")),
       retainMs: config.ms(configKey("retain_for")),
-      maxBytes: config.bytes(configKey("max_memory")),
+      maxBytes: choosePatternBytes(config, chooseBudgetBytes(memoryLimit())),
     };
     this.store = new PatternStore(settings, runtime.clock);
     this.#maxLineBytes = settings.maxLineBytes;

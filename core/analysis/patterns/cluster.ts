@@ -10,7 +10,8 @@ import type { Tokens } from "./tokens.ts";
 const WILDCARD = "<_>";
 /** A token takes three 32-bit numbers and a flag byte. */
 const BYTES_PER_TOKEN = 13;
-const CLUSTER_OVERHEAD_BYTES = 400;
+/** The cluster, its six typed arrays, and the two nodes of the tree that lead to it. */
+const CLUSTER_OVERHEAD_BYTES = 1000;
 
 /** The offsets of a line in its buffer. */
 export interface LineBounds {

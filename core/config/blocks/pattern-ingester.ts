@@ -35,7 +35,8 @@ export const PATTERN_INGESTER: readonly KeyDefinition[] = [
   setting("max_memory", "size", {
     default: "128MB",
     flag: "pattern-ingester.max-memory",
-    description: "Memory for the patterns of all tenants; the least recently seen are evicted",
+    description:
+      "Memory for the patterns of all tenants; the least recently seen are evicted. The default is at most a quarter of the memory budget",
     lokitsOnly: true,
   }),
   ...[

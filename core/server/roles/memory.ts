@@ -20,6 +20,12 @@ export function chooseBudgetBytes(limitBytes: number): number {
   return Math.max(MIN_CAPACITY_BYTES, reservableBytes);
 }
 
+/** Patterns are not a holder, so their default must leave most of a small limit to the others. */
+export function choosePatternBytes(config: Config, budgetBytes: number): number {
+  const key = "pattern_ingester.max_memory";
+  return config.isDefault(key) ? Math.min(config.bytes(key), budgetBytes / 4) : config.bytes(key);
+}
+
 /**
  * Divides the budget according to the roles. Each consumer (a "holder") may have a
  * maximum, and a guaranteed share that the others cannot take.
