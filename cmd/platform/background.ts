@@ -7,11 +7,7 @@ import { withBlockCompression } from "../../adapters/runtime/bun/codecs.ts";
 import { ThreadPool } from "../../adapters/runtime/bun/thread-pool.ts";
 import { FAST_PATHS } from "../../core/model/fast-paths.ts";
 import type { Encoding } from "../../core/ports/codecs.ts";
-import type {
-  BuiltPartIndex,
-  OffloadIndexing,
-  PartIndexTask,
-} from "../../core/storage/part/part-index.ts";
+import type { BuiltPartIndex, OffloadIndexing } from "../../core/storage/part/part-index.ts";
 import type { BuiltSegment } from "../../core/storage/segment/builder.ts";
 import { type SegmentBuild, startInlineBuild } from "../../core/storage/store/segments/build.ts";
 import type { BackgroundTask } from "../background-thread.ts";
@@ -42,15 +38,9 @@ const compressorThreads = new ThreadPool<BackgroundTask, Uint8Array>({
   maxThreads: maxPoolThreads(),
   niceness: 12,
 });
-// Queries wait for the index of recent lines, so it does not queue behind the builder's long tasks.
-const indexerThread = new ThreadPool<PartIndexTask, BuiltPartIndex>({
-  program: threadProgram("background-thread"),
-  role: "background",
-  maxThreads: 1,
-});
 let lastBuildId = 0;
 
-/** Builds the indexes of an ingester's parts on a thread, if there is a second core. */
+/** Builds the indexes of an ingester's parts on the builder thread, which has that code compiled. */
 export const offloadIndexing = HAS_THREADS && maxPoolThreads() > 1 ? createIndexer() : undefined;
 
 function createIndexer(): OffloadIndexing {
@@ -58,7 +48,9 @@ function createIndexer(): OffloadIndexing {
   return (task) => {
     // Once the thread runs, it takes small tasks too, or both threads would compile the indexer.
     isStarted ||= task.directory.rowBytes >= FAST_PATHS.indexThread.thresholds.startBytes;
-    return isStarted && FAST_PATHS.indexThread.take() ? indexerThread.run(task) : undefined;
+    return isStarted && FAST_PATHS.indexThread.take()
+      ? (builderThread.run(task) as Promise<BuiltPartIndex>)
+      : undefined;
   };
 }
 
