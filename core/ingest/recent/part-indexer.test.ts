@@ -63,3 +63,17 @@ test("a part is indexed whole if its lines share a millisecond and have too many
   const [, line] = rows.at(-1)!;
   assert.deepEqual(await testbed.query("a", `{app="x"} |= "${line.slice(-13)}"`), [line]);
 });
+
+test("a part of full chunks gets no index until its tenant is queried", async () => {
+  const testbed = await new Testbed(undefined, { chunkTargetSize: 1000 }).start();
+  const rows = createRows(100, (row) => `n=${row} ${"x".repeat(400)}`);
+  await testbed.push("a", "x", rows);
+  await testbed.ingester.seal();
+  await testbed.wait(8);
+  assert.deepEqual(
+    testbed.ingester.lines.parts.map(({ index }) => index),
+    [undefined],
+  );
+  await testbed.index();
+  assert.deepEqual(await count(testbed), [100, 100]);
+});

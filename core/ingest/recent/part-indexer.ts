@@ -15,14 +15,13 @@ import { msToNs, startOfMs } from "../../model/time.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { IndexedGroup } from "../../ports/log-source.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
-import { type ReadRange, readShares } from "../../storage/part/directory.ts";
+import type { ReadRange } from "../../storage/part/directory.ts";
 import {
   type BuiltPartIndex,
   buildPartIndex,
   decodeRunTable,
   type OffloadIndexing,
 } from "../../storage/part/part-index.ts";
-import { decodeSection } from "../../storage/part/section.ts";
 import { openSegment } from "../../storage/segment/reader.ts";
 import { MAX_SPAN_MS } from "../../storage/segment/timestamps.ts";
 import { type Part, type PartIndex, readFileRange } from "./part.ts";
@@ -37,6 +36,8 @@ const QUERIED_FOR_MS = 5 * 60_000;
 const UNQUERIED_DELAY_MS = 5000;
 /** After memory or the disk ran short, nothing is built for this long. */
 const BACKOFF_MS = 30_000;
+/** Without queries, a part is not indexed if open chunks have less than this fraction of its rows. */
+const MIN_OPEN_FRACTION = 1 / 4;
 const NEWEST_PARTS = 2;
 const MAX_CACHE_BYTES = 128 << 20;
 const CACHE_FRACTION = 1 / 2;
@@ -123,6 +124,10 @@ export class PartIndexer {
         this.#caughtUp = undefined;
       }
       try {
+        if (!this.#isQueried(part) && (await this.#isAboutToBeStored(part))) {
+          this.#seenMs.set(part, clock.ticksMs());
+          continue;
+        }
         part.index = await this.#build(part);
         if (part.lostFrames.size > 0) part.index = undefined;
         if (part.index === undefined) this.#seenMs.set(part, Number.POSITIVE_INFINITY);
@@ -145,10 +150,21 @@ export class PartIndexer {
       if (nowMs - queriedMs > QUERIED_FOR_MS) this.#queriedMs.delete(tenant);
     const waiting = this.#lines.parts.filter(({ index }) => index === undefined);
     for (const part of waiting) if (!this.#seenMs.has(part)) this.#seenMs.set(part, nowMs);
-    return waiting.findLast((part) => {
-      const isQueried = [...part.directory.tenants.keys()].some((id) => this.#queriedMs.has(id));
-      return nowMs - this.#seenMs.get(part)! >= (isQueried ? 0 : UNQUERIED_DELAY_MS);
-    });
+    return waiting.findLast(
+      (part) => nowMs - this.#seenMs.get(part)! >= (this.#isQueried(part) ? 0 : UNQUERIED_DELAY_MS),
+    );
+  }
+
+  #isQueried({ directory }: Part): boolean {
+    return [...directory.tenants.keys()].some((tenant) => this.#queriedMs.has(tenant));
+  }
+
+  /** Most rows of a bulk load are in full chunks, which get a stored segment within seconds. */
+  async #isAboutToBeStored(part: Part): Promise<boolean> {
+    let openBytes = 0;
+    for (const { key, bytes } of await part.readShares())
+      if (this.#lines.chunks.get(key)?.closed === false) openBytes += bytes;
+    return openBytes < MIN_OPEN_FRACTION * part.directory.rowBytes;
   }
 
   /** Returns undefined if the part has no rows that are worth an index. */
@@ -184,16 +200,14 @@ export class PartIndexer {
 
   /** Returns the keys of the chunks to index. The others note that the part's index lacks them. */
   async #selectChunks(part: Part): Promise<Float64Array> {
-    const { frames, tenants } = part.directory;
-    const oldestMs = frames.lastMs.reduce((a, b) => Math.max(a, b)) - MAX_SPAN_MS / 2;
+    const { lastMs } = part.directory.frames;
+    const oldestMs = lastMs.reduce((a, b) => Math.max(a, b)) - MAX_SPAN_MS / 2;
     const keys: number[] = [];
-    for (const { shares } of tenants.values()) {
-      for (const { key } of readShares(decodeSection(await part.read(shares)))) {
-        const chunk = this.#lines.chunks.get(key);
-        if (chunk === undefined) continue;
-        if (chunk.firstMs >= oldestMs && this.#deps.isWanted(chunk)) keys.push(key);
-        else chunk.firstIndexedPart = Math.max(chunk.firstIndexedPart, part.number + 1);
-      }
+    for (const { key } of await part.readShares()) {
+      const chunk = this.#lines.chunks.get(key);
+      if (chunk === undefined) continue;
+      if (chunk.firstMs >= oldestMs && this.#deps.isWanted(chunk)) keys.push(key);
+      else chunk.firstIndexedPart = Math.max(chunk.firstIndexedPart, part.number + 1);
     }
     return Float64Array.from(keys);
   }

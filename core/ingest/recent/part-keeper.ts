@@ -11,7 +11,6 @@ import { Corrupt } from "../../model/errors.ts";
 import { FAST_PATHS } from "../../model/fast-paths.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
-import { readShares } from "../../storage/part/directory.ts";
 import { PartWriter } from "../../storage/part/part-writer.ts";
 import { createScratchAllocator, decodeSection } from "../../storage/part/section.ts";
 import { PARTS_FOLDER } from "../../storage/wal/layout.ts";
@@ -162,11 +161,9 @@ export class PartKeeper {
   async #measure(part: Part): Promise<{ neededBytes: number; hasStoredRows: boolean }> {
     const measured = { neededBytes: 0, hasStoredRows: false };
     try {
-      for (const { shares } of part.directory.tenants.values()) {
-        for (const { key, bytes } of readShares(decodeSection(await part.read(shares)))) {
-          if (this.#lines.chunks.has(key)) measured.neededBytes += bytes;
-          else measured.hasStoredRows = true;
-        }
+      for (const { key, bytes } of await part.readShares()) {
+        if (this.#lines.chunks.has(key)) measured.neededBytes += bytes;
+        else measured.hasStoredRows = true;
       }
       return measured;
     } catch (error) {

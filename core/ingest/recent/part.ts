@@ -3,8 +3,13 @@
 import { Corrupt } from "../../model/errors.ts";
 import type { IndexedGroup } from "../../ports/log-source.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
-import { type Directory, partPath } from "../../storage/part/directory.ts";
-import type { Extent } from "../../storage/part/section.ts";
+import {
+  type ChunkShare,
+  type Directory,
+  partPath,
+  readShares,
+} from "../../storage/part/directory.ts";
+import { decodeSection, type Extent } from "../../storage/part/section.ts";
 import type { ListedPart, PartId } from "../../storage/wal/manifest.ts";
 import type { PlannedChunk } from "./planned-chunk.ts";
 
@@ -59,6 +64,14 @@ export class Part implements ListedPart {
     const { content } = this;
     if (content instanceof Uint8Array) return content.subarray(start, end);
     return await readFileRange(content, this.path, { start, end });
+  }
+
+  /** Returns what it has of each chunk. Throws Corrupt. */
+  async readShares(): Promise<ChunkShare[]> {
+    const all: ChunkShare[] = [];
+    for (const { shares } of this.directory.tenants.values())
+      for (const share of readShares(decodeSection(await this.read(shares)))) all.push(share);
+    return all;
   }
 }
 
