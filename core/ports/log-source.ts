@@ -457,8 +457,6 @@ export interface BlockHandle {
   readonly symbolBytes?: number | undefined;
   /** Set if the handle keeps its decoded block in memory, instead of the span's data. */
   readonly isDecoded?: boolean;
-  /** Set if `read` decompresses the text into a new buffer, which the caller may release. */
-  readonly allocatesText?: boolean;
   /** Decodes the block, which may have rows outside the requested range. Throws Corrupt on damage. */
   read(readOptions?: BlockReadOptions): Block | Promise<Block>;
 }

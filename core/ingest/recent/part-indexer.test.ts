@@ -21,7 +21,7 @@ test("the part of a tenant without queries is indexed only after a delay", async
   await testbed.push("a", "x", createRows(10));
   await testbed.ingester.seal();
   await testbed.wait(2);
-  assert.equal(testbed.ingester.indexer!.countWaiting(), 1);
+  assert.equal(testbed.ingester.lines.parts[0]!.index, undefined);
   await testbed.wait(6);
   assert.deepEqual(await count(testbed), [10, 10]);
 });

@@ -163,33 +163,6 @@ export function findRowsWithCode(
   return bitmap;
 }
 
-/** The most codes that the result of `createCodeFinder` takes at once. */
-export const MAX_FINDER_CODES = 1 << 14;
-
-/**
- * Returns a function that lists the positions of the wanted codes, which must fit in 16 bits. It and
- * its result are valid until another kernel runs. Returns undefined if there is no kernel.
- */
-export function createCodeFinder(
-  wanted: Iterable<number>,
-): ((codes: ArrayLike<number>) => Uint16Array) | undefined {
-  const kernel = getKernel();
-  if (kernel === null) return undefined;
-  const { argument, text, results } = kernel;
-  const find = kernel.exports["findCodes"] as (count: number) => number;
-  const window = new Uint16Array(text.buffer, text.byteOffset, MAX_FINDER_CODES);
-  const positions = new Uint16Array(results.buffer, results.byteOffset, MAX_FINDER_CODES);
-  argument.fill(0, 0, 16 + (1 << 13));
-  for (const code of wanted) {
-    argument[(code >> 3) & 15]! |= 1 << (code & 7);
-    argument[16 + (code >> 3)]! |= 1 << (code & 7);
-  }
-  return (codes) => {
-    window.set(codes);
-    return positions.subarray(0, find(codes.length));
-  };
-}
-
 /**
  * Finds the complete lines of one window, without their line endings. The result is valid until the
  * next call. Undefined if there is no such line, or no kernel.

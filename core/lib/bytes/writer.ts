@@ -191,11 +191,6 @@ export class ByteWriter {
     this.#view.setUint32(offset, value);
   }
 
-  /** Reads back what `u32le` has written. */
-  readU32le(offset: number): number {
-    return this.#view.getUint32(offset, true);
-  }
-
   /** Returns a view of the output. The next write may invalidate it. */
   view(from = 0): Uint8Array<ArrayBuffer> {
     return this.#bytes.subarray(from, this.#offset);

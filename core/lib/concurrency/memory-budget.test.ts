@@ -131,7 +131,6 @@ for (const name of ["queries", "frontend"] as const) {
     const chunks = budget.holder("chunks");
     chunks.createReservation().forceReserve(10 * MB);
     assert.equal(segments.usedBytes, 32 * MB);
-    assert.equal(chunks.limitWithoutQueries, 56 * MB);
   });
 }
 

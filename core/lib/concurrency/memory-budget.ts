@@ -182,23 +182,13 @@ export class MemoryHolder {
 
   /** The most that this holder may use now, given what the other holders use. */
   get limitBytes(): number {
-    return this.#findLimit(true);
-  }
-
-  /** What `limitBytes` will be when the running queries have ended. */
-  get limitWithoutQueries(): number {
-    return this.#findLimit(false);
-  }
-
-  #findLimit(countsQueries: boolean): number {
     const { capacityBytes, limits, usedKib } = this.#shared;
     let leftBytes = capacityBytes;
     let unusedGuaranteeBytes = 0;
     for (let other = 0; other < HOLDERS.length; other++) {
       if (other === this.#index) continue;
       const { guaranteedBytes } = limits[other]!;
-      const isIgnored = !countsQueries && IS_QUERY_HOLDER[other];
-      leftBytes -= isIgnored ? guaranteedBytes : this.#bytesWithheldBy(other);
+      leftBytes -= this.#bytesWithheldBy(other);
       unusedGuaranteeBytes += Math.max(0, guaranteedBytes - KIB * Atomics.load(usedKib, other));
     }
     // The part of the live segments that is borrowed from guarantees has been subtracted already.

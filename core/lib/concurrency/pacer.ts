@@ -9,7 +9,7 @@ import { newJob, queryJob, TIME_SLICE_MS } from "./scheduler.ts";
 export class Pacer {
   readonly #clock: Clock;
   readonly #signal: AbortSignal | undefined;
-  #workClass: WorkClass;
+  readonly #workClass: WorkClass;
   /**
    * The scheduler job that this work is charged to. It is looked up lazily, since most pacers never
    * yield.
@@ -36,12 +36,6 @@ export class Pacer {
     const isOver =
       this.#clock.scheduler?.isSliceOver(nowMs) || nowMs - this.#resumedMs >= TIME_SLICE_MS;
     return isOver ? this.#waitForTurn(true) : undefined;
-  }
-
-  /** Continues as a job of another class, for when work of that class waits for this one. */
-  switchTo(workClass: WorkClass): void {
-    if (workClass !== this.#workClass) this.#job = newJob(workClass);
-    this.#workClass = workClass;
   }
 
   /** Waits for a new time slice. Call it before a step that is known to be long. */

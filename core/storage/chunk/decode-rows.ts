@@ -245,7 +245,7 @@ function readIndex(cursor: ByteCursor): number {
 /** Bytes of the three words. */
 const ROW_HEADER_SIZE = 12;
 /** The metadata of a row that has none: size 1, count 0. */
-export const EMPTY_TAIL = 0x0100;
+const EMPTY_TAIL = 0x0100;
 /** That of a row with one pair, typically its level: size 3, count 1, and two indexes below 128. */
 const ONE_PAIR_TAIL = 0x03010000;
 const ONE_PAIR_MASK = 0xffff8080 | 0;

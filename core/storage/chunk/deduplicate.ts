@@ -197,7 +197,7 @@ export interface Pairs {
 }
 
 /** Whether two rows have the same timestamp and line. Metadata is not compared. */
-export function sameTimeAndLine(rows: TimedLines, leftRow: number, rightRow: number): boolean {
+function sameTimeAndLine(rows: TimedLines, leftRow: number, rightRow: number): boolean {
   return (
     compareTimes(rows.lanes, leftRow, rows.lanes, rightRow) === 0 &&
     sameLine(rows, leftRow, rows, rightRow)

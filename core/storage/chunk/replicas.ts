@@ -71,7 +71,7 @@ export function mergeReplicas(
  * Returns a block with the same rows that is cheap to copy or send to a worker. A slice still
  * refers to the whole text of its block and to all metadata strings (symbols) of its chunk.
  */
-export function compactBlock(block: Block): Block {
+function compactBlock(block: Block): Block {
   const { scattered, metadata, rows } = block;
   // With no more symbols than rows, the table is small enough to keep whole.
   if (!scattered && (metadata?.symbols.length ?? 0) <= rows) return trimBlockText(block);

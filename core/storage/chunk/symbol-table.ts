@@ -97,13 +97,6 @@ export class SymbolTable {
     return this.#internKey(encodeKey(symbol));
   }
 
-  /** Like `intern`, for a symbol that is given as its size and its UTF-8 bytes. */
-  internEncoded(bytes: Uint8Array, start: number, end: number): number {
-    key = end - start <= SHORT_KEY.length ? SHORT_KEY : new Uint8Array(end - start);
-    for (let offset = start; offset < end; offset++) key[offset - start] = bytes[offset]!;
-    return this.#internKey(end - start);
-  }
-
   #internKey(keySize: number): number {
     const index = this.#slots === undefined ? this.#scan(keySize) : this.#findOrReserve(keySize);
     if (index === this.#count) this.#append(keySize);

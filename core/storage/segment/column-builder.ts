@@ -64,7 +64,7 @@ const REPEAT_PENALTY = 32;
 const SAMPLE_INTERVAL = 32;
 
 /** Values up to this size are always interned, and an in-memory column always keeps them. */
-export const MAX_SHORT_VALUE_BYTES = MAX_AVERAGE_VALUE_BYTES;
+const MAX_SHORT_VALUE_BYTES = MAX_AVERAGE_VALUE_BYTES;
 /**
  * An in-memory column drops its long values if at least this share of them is unique. That is more
  * lenient than the stored budget, because values may repeat only once row groups are merged.

@@ -24,8 +24,6 @@ export interface ParsedLines {
   readonly terms: ParsedTerms;
   readonly json: ParsedFields<JsonShape>;
   readonly logfmt: ParsedFields<LogfmtShape>;
-  /** False if size limits left out terms or keys that another parse of the lines might keep. */
-  readonly isComplete: boolean;
 }
 
 export class LineParser {
@@ -96,8 +94,6 @@ export class LineParser {
     const json = this.json.shapes.pack();
     await pause();
     const logfmt = this.logfmt.shapes.pack();
-    const areSourcesComplete = [...this.#copiers.keys()].every(({ isComplete }) => isComplete);
-    const isComplete = areSourcesComplete && !this.isSaturated && !this.terms.hasDroppedTerms;
-    return { rows: json.codes.length, terms, json, logfmt, isComplete };
+    return { rows: json.codes.length, terms, json, logfmt };
   }
 }

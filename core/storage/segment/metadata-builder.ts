@@ -16,8 +16,8 @@ import { hasLongId, pairKey } from "./id-keys.ts";
 import { TextBuffer } from "./text-buffer.ts";
 
 /** A metadata name beyond either limit gets no column in its row group. */
-export const MAX_NAMES = 512;
-export const MAX_NAME_LENGTH = 256;
+const MAX_NAMES = 512;
+const MAX_NAME_LENGTH = 256;
 
 const NOT_INTERNED = -2;
 

@@ -146,7 +146,6 @@ export class SegmentCopier {
         terms: await this.#unpackTerms(entry),
         json: await this.#unpackFields(entry.json, entry),
         logfmt: await this.#unpackFields(entry.logfmt, entry),
-        isComplete: true,
       },
       metadata,
       digests: await readRecords(entry.digests),

@@ -290,8 +290,7 @@ function countCodes({ shapes, codes }: ParsedFields<AnyShape>): Int32Array {
 
 /** The inverse of `ShapesBuilder.encode`. */
 export function decodeShapes<Shape>(parts: readonly Uint8Array[], rows: number): Shapes<Shape> {
-  const stored = parseStoredShapes(parts, rows);
-  return expandShapes(stored, stored.codes);
+  return expandShapes(parseStoredShapes(parts, rows));
 }
 
 export function parseStoredShapes(
@@ -303,8 +302,8 @@ export function parseStoredShapes(
 }
 
 /** Turns the numeric descriptions of shapes into objects, indexed by shape code. */
-export function expandShapes<Shape>(stored: StoredShapes, codes: Codes): Shapes<Shape> {
-  const { variants, fields, shapes, columnsWithEmptyValues } = stored;
+function expandShapes<Shape>(stored: StoredShapes & { readonly codes: Codes }): Shapes<Shape> {
+  const { variants, fields, shapes, codes, columnsWithEmptyValues } = stored;
   const decoded = shapes.map(
     (list) =>
       ({ ...variants[list[0]!], fields: list.slice(1).map((field) => fields[field]) }) as Shape,

@@ -58,7 +58,7 @@ export interface TermPostings {
   rowsWithDroppedWord(word: Uint8Array, access: IndexAccess): Promise<RowSet>;
 }
 
-export function hasMarker({ markers }: TermPostings, marker: number): boolean {
+function hasMarker({ markers }: TermPostings, marker: number): boolean {
   return (markers & (1 << marker)) !== 0;
 }
 
@@ -265,7 +265,7 @@ export function decodeDictionary(parts: readonly Uint8Array[]): StoredDictionary
 }
 
 /** Returns the numbers of the terms that contain the needle. */
-export function findTermsContaining(
+function findTermsContaining(
   dictionary: TermDictionary,
   needle: Uint8Array,
   ignoreCase: boolean,

@@ -1,5 +1,5 @@
 // Kernels that filter a column of dictionary codes, 16 rows at a time.
-import { ARGUMENT, RESULTS, TEXT, byteAt } from "./lines";
+import { RESULTS, TEXT } from "./lines";
 
 /**
  * Writes one bit per row to RESULTS, which is set if the row has `code`. The column is at TEXT, with
@@ -14,34 +14,6 @@ export function equalCodes(count: i32, codeBytes: i32, code: i32): void {
     else bits = compare32(address, code) | (compare32(address + 32, code) << 8);
     store<u16>(row >> 3, bits, RESULTS);
   }
-}
-
-/**
- * Writes to RESULTS the 16-bit positions of the 16-bit codes at TEXT that are in a set, and returns
- * their number. ARGUMENT has a bitmap of the low seven bits of the set's codes, and then one of the
- * codes themselves.
- */
-export function findCodes(count: i32): i32 {
-  const filter = v128.load(ARGUMENT);
-  const bitByIndex = i8x16(1, 2, 4, 8, 16, 32, 64, -128, 0, 0, 0, 0, 0, 0, 0, 0);
-  const lowBits = i16x8.splat(0x7f);
-  const fifteen = i8x16.splat(15);
-  const seven = i8x16.splat(7);
-  let found = 0;
-  for (let first = 0; first < count; first += 16) {
-    const left = v128.and(v128.load(first << 1, TEXT), lowBits);
-    const low = i8x16.narrow_i16x8_u(left, v128.and(v128.load(first << 1, TEXT + 16), lowBits));
-    const bytes = i8x16.swizzle(filter, v128.and(i16x8.shr_u(low, 3), fifteen));
-    const bits = i8x16.swizzle(bitByIndex, v128.and(low, seven));
-    for (let mask = i8x16.bitmask(i8x16.eq(v128.and(bytes, bits), bits)); mask != 0; mask &= mask - 1) {
-      const position = first + ctz(mask);
-      if (position >= count) break;
-      const code = <i32>load<u16>(position << 1, TEXT);
-      store<u16>(found << 1, position, RESULTS);
-      found += (byteAt(ARGUMENT + 16 + (code >> 3)) >> (code & 7)) & 1;
-    }
-  }
-  return found;
 }
 
 /** Compares eight 16-bit codes. */

@@ -1,5 +1,5 @@
 // The module of SIMD kernels over text and columns. core/lib/bytes/scan-kernel.ts calls them.
-export { equalCodes, findCodes } from "./columns";
+export { equalCodes } from "./columns";
 export { jsonLevel, jsonTime, leadingTime } from "./fields";
 export { keywordLevel } from "./levels";
 export { ARGUMENT, ENDS, RESULTS, ROWS_MAX, STARTS, TEXT, TEXT_MAX } from "./lines";

@@ -107,7 +107,7 @@ export function indexChunks(chunks: Chunks) {
  * Builds and opens a segment. `located[i]` says where the rows of input i are in it, and `group` is
  * the row group of the first input.
  */
-export async function indexInputs(inputs: SegmentInput[]) {
+async function indexInputs(inputs: SegmentInput[]) {
   const builder = new SegmentBuilder(portableCodecs);
   for (const input of inputs) await builder.add(input);
   const built = await builder.finish();
