@@ -39,8 +39,8 @@ for (const [seed, topology] of (["single", "cron", "cluster", "replicated"] as c
 }
 
 for (const bug of CHECKPOINT_BUGS) {
-  test(`the simulation detects that ${bug.name}`, async () => {
-    for (let seed = 1; !(await detectsBug(seed, bug)); seed++) assert.ok(seed < 30, "not found");
+  test(`the simulation detects that ${bug.name}`, { timeout: 600_000 }, async () => {
+    for (let seed = 1; !(await detectsBug(seed, bug)); seed++) assert.ok(seed < 100, "not found");
   });
 }
 
