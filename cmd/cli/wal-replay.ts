@@ -7,13 +7,15 @@ import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { type ArgsDef, defineCommand } from "citty";
 import { LocalWalDisk } from "../../adapters/disk/log-disk.ts";
+import { withWalSnapshot } from "../../adapters/disk/wal-snapshot.ts";
 import { Ingester } from "../../core/ingest/ingester/ingester.ts";
 import { Recovery } from "../../core/ingest/ingester/recovery.ts";
 import { DEFAULT_INGESTER } from "../../core/ingest/ingester/settings.ts";
-import { readWalLines } from "../../core/ingest/ingester/wal-lines.ts";
+import { readWalLines, type WalLine } from "../../core/ingest/ingester/wal-lines.ts";
 import { type CompiledMatcher, compileMatcher, matchesAll } from "../../core/lib/labels/matcher.ts";
 import { pluralize } from "../../core/lib/text/pluralize.ts";
 import { NOOP_METER } from "../../core/ports/meter.ts";
+import type { WalDisk } from "../../core/ports/wal-disk.ts";
 import { type DiskIdentity, IdentityFile } from "../../core/storage/wal/identity-file.ts";
 import { FORMAT_GUARD } from "../../core/storage/wal/layout.ts";
 import type { Damage } from "../../core/storage/wal/segment-reader.ts";
@@ -73,14 +75,13 @@ async function walReplay(rawArgs: readonly string[]): Promise<number> {
   if (!flags.wasPassed("store")) rejectFlags(flags, ["config.file"], "without --store");
   if (selector !== undefined) rejectFlags(flags, ["store", "verify"], "with a selector");
   const matchers = selector === undefined ? [] : parseWalSelector(selector);
-  const disk = new LocalWalDisk(dir);
   const names = existsSync(dir) ? readdirSync(dir) : [];
   // A WAL consists of numbered segments and of checkpoints named `checkpoint.N`.
   if (!names.some((name) => /^(checkpoint\.)?\d+$/.test(name))) {
     const hint = names.includes("wal") ? `: did you mean ${join(dir, "wal")}?` : "";
     throw new Error(`${dir} contains no WAL${hint}`);
   }
-  const expected = await new IdentityFile(disk, stderrLogger("warn")).load();
+  const expected = await new IdentityFile(new LocalWalDisk(dir), stderrLogger("warn")).load();
   const damages: Damage[] = [];
   const onDamage = (damage: Damage) => {
     damages.push(damage);
@@ -91,13 +92,8 @@ async function walReplay(rawArgs: readonly string[]): Promise<number> {
   const tenant = flags.text("org-id");
   const verify = flags.isEnabled("verify");
   const storeIn = async (store: string) => {
-    await storeWal(disk, {
-      store,
-      config: flags.text("config.file"),
-      tenant,
-      onDamage,
-      expected,
-    });
+    const options = { store, config: flags.text("config.file"), tenant, onDamage, expected };
+    await withWalSnapshot(dir, (disk) => storeWal(disk, options));
     if (tenant === undefined && names.includes(FORMAT_GUARD))
       console.error(`to start Loki or lokits before 0.7.0 there, move ${dir} away or empty it`);
     // A crash leaves a torn tail, whose lines were never acknowledged.
@@ -108,18 +104,17 @@ async function walReplay(rawArgs: readonly string[]): Promise<number> {
   const format = new LineFormat({ ...buildLineOptions(flags), repeatsCommonLabels: true });
   if (!verify) for (const text of format.header()) await output.line(text);
   let count = 0;
-  const report = await readWalLines(
-    disk,
-    async (lines) => {
-      for (const entry of lines) {
-        if (tenant !== undefined && entry.tenant !== tenant) continue;
-        if (!matchesAll(matchers, entry.labels)) continue;
-        count++;
-        if (verify) continue;
-        for (const text of format.formatEntries([entry], [])) await output.line(text);
-      }
-    },
-    { onDamage, expected, codecs: runtime.codecs },
+  const visit = async (lines: Iterable<WalLine>) => {
+    for (const entry of lines) {
+      if (tenant !== undefined && entry.tenant !== tenant) continue;
+      if (!matchesAll(matchers, entry.labels)) continue;
+      count++;
+      if (verify) continue;
+      for (const text of format.formatEntries([entry], [])) await output.line(text);
+    }
+  };
+  const report = await withWalSnapshot(dir, (disk) =>
+    readWalLines(disk, visit, { onDamage, expected, codecs: runtime.codecs }),
   );
   await output.flush();
   reportOmissions(flags, { hasFolded: format.hasFolded });
@@ -155,7 +150,7 @@ interface StoreOptions {
 
 /** Replays the WAL into a temporary in-process ingester and flushes that to the bucket. */
 async function storeWal(
-  disk: LocalWalDisk,
+  disk: WalDisk,
   { store, config, tenant, onDamage, expected }: StoreOptions,
 ): Promise<void> {
   const logger = stderrLogger("warn");

@@ -1,7 +1,7 @@
 /** Tests graceful shutdown: readiness, open tails, logging and durability. */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { appendFile, readdir, rm, writeFile } from "node:fs/promises";
+import { appendFile, cp, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { FORMAT_GUARD, parseSegmentNames } from "../../core/storage/wal/layout.ts";
@@ -76,7 +76,7 @@ test("a server that has stopped leaves no parts, which no delete request could r
   });
 });
 
-test("after a kill, wal-replay stores parts and log despite a torn tail, and names the next step", async () => {
+test("after a kill, wal-replay reads parts and log despite damage, and names the next step", async () => {
   await inFolder(async (cwd) => {
     const wal = join(cwd, "lokits-data/wal");
     const first = await startServer(["-ingester.checkpoint-duration=100ms"], { cwd });
@@ -88,6 +88,12 @@ test("after a kill, wal-replay stores parts and log despite a torn tail, and nam
     await second.stop("SIGKILL");
     const segment = parseSegmentNames(await readdir(wal)).at(-1)!.name;
     await appendFile(join(wal, segment), Uint8Array.of(1, 0, 100, 1, 2, 3, 4, 64));
+
+    await cp(wal, join(cwd, "damaged"), { recursive: true });
+    const checkpoint = (await readdir(wal)).sort().find((name) => name.startsWith("checkpoint."))!;
+    await writeFile(join(cwd, "damaged", checkpoint, "00000000"), "no manifest");
+    const printed = await lokits(["wal-replay", "damaged", "-o", "raw"], { cwd });
+    assert.deepEqual([printed.code, printed.stdout], [1, "in a part\nin the log\n"]);
 
     const stored = await lokits(["wal-replay", wal, "--store", "lokits-data"], { cwd });
     assert.equal(stored.code, 0, stored.stderr);

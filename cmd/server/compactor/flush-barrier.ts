@@ -5,6 +5,7 @@
  */
 
 import { LocalWalDisk } from "../../../adapters/disk/log-disk.ts";
+import { withWalSnapshot } from "../../../adapters/disk/wal-snapshot.ts";
 import { readWalLines, type WalLine } from "../../../core/ingest/ingester/wal-lines.ts";
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
@@ -39,7 +40,9 @@ export function createCliFlushBarrier(settings: CheckedSettings, logger: Logger)
     // A filesystem store or an existing WAL indicates that the server runs on this machine.
     const isLocal = schema.at(-1)?.objectStore === "filesystem" || (await disk.list("")).length > 0;
     if (!isLocal) return await delayBarrier(requests);
-    const waiting = await findRequestsMatchingWal(requests, disk, runtime.codecs);
+    const waiting = await withWalSnapshot(walDir, (snapshot) =>
+      findRequestsMatchingWal(requests, snapshot, runtime.codecs),
+    );
     if (waiting.size > 0) {
       logger.log("warn", "delete requests wait for unflushed lines in the WAL", {
         requests: [...new Set(Array.from(waiting, ({ id }) => id))].join(","),

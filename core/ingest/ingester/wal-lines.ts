@@ -8,11 +8,10 @@ import type { Label, Labels } from "../../model/labels.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
 import { decodeSection } from "../../storage/part/section.ts";
-import type { Manifest } from "../../storage/wal/manifest.ts";
 import type { WalRecord } from "../../storage/wal/record.ts";
 import { type ReplayOptions, type ReplayReport, replay } from "../../storage/wal/replay.ts";
 import type { Damage } from "../../storage/wal/segment-reader.ts";
-import { openParts } from "../recent/open-parts.ts";
+import { findUnlistedParts, openParts, type PartListing } from "../recent/open-parts.ts";
 import { type LoggedRows, WalRows } from "./wal-rows.ts";
 
 export interface WalLine {
@@ -37,7 +36,7 @@ export async function readWalLines(
     partDamage.push(damage);
     options.onDamage?.(damage);
   };
-  const readParts = async (manifest: Manifest) => {
+  const readParts = async (manifest: PartListing) => {
     for await (const { part, tenant, declarations } of openParts(disk, manifest, onDamage)) {
       rows.declare(declarations);
       const { frames, tenants } = part.directory;
@@ -60,11 +59,28 @@ export async function readWalLines(
       }
     }
   };
-  const visitRecord = async (record: WalRecord) => {
-    if (record.kind === "manifest") await readParts(record);
-    else await visit(listLines(record.tenant, await rows.read(record)));
+  let hasLostManifest = false;
+  const readUnlistedParts = async () => {
+    if (hasLostManifest) await readParts(await findUnlistedParts(disk));
+    hasLostManifest = false;
   };
-  const report = await replay(disk, visitRecord, options);
+  const visitRecord = async (record: WalRecord) => {
+    if (record.kind === "manifest") {
+      hasLostManifest = false;
+      return await readParts(record);
+    }
+    // The parts name the streams of later records.
+    await readUnlistedParts();
+    await visit(listLines(record.tenant, await rows.read(record)));
+  };
+  const report = await replay(disk, visitRecord, {
+    ...options,
+    onDamage: (damage) => {
+      hasLostManifest ||= damage.segment.startsWith("checkpoint.");
+      options.onDamage?.(damage);
+    },
+  });
+  await readUnlistedParts();
   const damage = [...report.damage, ...partDamage];
   return { ...report, damage, corrupt: report.corrupt + partDamage.length };
 }
