@@ -20,6 +20,7 @@ import { decodeEncodedBlock } from "../../storage/store/open-span.ts";
 import type { ChunkSink } from "../../storage/store/sink.ts";
 import { ChunkDigests } from "../recent/chunk-digests.ts";
 import type { RecentLines } from "../recent/recent-lines.ts";
+import { releaseBlocks } from "../recent/row-collector.ts";
 import type { Chunk, Stream } from "./active-stream.ts";
 import { splitChunks } from "./due-chunks.ts";
 import type { IngesterSettings } from "./settings.ts";
@@ -126,6 +127,7 @@ async function uploadChunk(
     if (!isWhole) digests?.addRows({ batch, first: 0, end: batch.rows });
     await pacer.step();
   }
+  releaseBlocks(blocks);
   if (builder.rows === 0) return undefined;
   const encoded = await builder.close(() => pacer.step());
   const { minTime, maxTime } = builder.bounds();

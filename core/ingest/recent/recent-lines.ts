@@ -264,10 +264,12 @@ export class RecentLines<Stream extends ChunkStream = ChunkStream> {
     if (part !== undefined) part.declared = declared;
     this.#sealing = this.#sealing.slice(1);
     const isUnused = buffer.pendingRecords === 0 && this.findOldestEpoch() === Infinity;
-    if (isUnused && buffer.out.size >= this.maxBufferBytes) {
+    // A buffer that a large push has doubled would stay that large for ever.
+    const hasGrown = buffer.out.capacity > BUFFER_HEADROOM * this.maxBufferBytes;
+    if (isUnused && !hasGrown && buffer.out.size >= this.maxBufferBytes) {
       buffer.out.reset();
       this.#spare = buffer.out;
-    }
+    } else if (isUnused) release(new Uint8Array(buffer.out.view().buffer));
     this.setParts(part === undefined ? this.parts : [...this.parts, part]);
   }
 

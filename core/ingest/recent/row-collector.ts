@@ -1,5 +1,6 @@
 /** Copies rows of one chunk out of their runs, and divides them into blocks that are in time order. */
 
+import { release } from "../../lib/bytes/release.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { InMemoryBlock } from "../../ports/log-source.ts";
 import type { RunCursor } from "../../storage/wal/runs.ts";
@@ -81,4 +82,10 @@ export class RowCollector {
     block.maxTime = maxTime;
     block.rows += rows;
   }
+}
+
+/** Frees the buffer that the blocks of one collector share. */
+export function releaseBlocks([first]: readonly InMemoryBlock[]): void {
+  if (first !== undefined && "encoded" in first.content)
+    release(new Uint8Array(first.content.encoded.buffer));
 }
