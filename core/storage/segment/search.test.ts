@@ -88,8 +88,6 @@ for (const [name, makeLine] of Object.entries(LINE_GENERATORS)) {
   }
 }
 
-
-
 test("searches for words, parts of words and phrases are exact", async () => {
   const random = new Random(1);
   const messages = [
@@ -163,6 +161,21 @@ test("random text keeps the index small, and searches for common words stay exac
   assert.deepEqual(await search("unavailable"), { certain: 334, matching: 334, possible: 334 });
   assert.equal((await search("exception")).possible, 0);
   assert.ok(built.bytes.length < lines.join("").length / 5);
+});
+
+test("a chunk with too many distinct terms drops the words of its last rows, and loses no match", async () => {
+  const random = new Random(5);
+  const word = () => randomText(random, LOWER, 4);
+  const lines = times(3000, (row) => {
+    const phrases = times(100, () => `${word()} ${word()}`);
+    return `${row % 1000 === 999 ? "unavailable" : "ok"}1${phrases.join("1")}`;
+  });
+  const { search } = await indexLines(lines);
+  const { certain, matching } = await search("unavailable");
+  assert.equal(matching, 3);
+  assert.ok(certain < 3);
+  for (const row of [0, 1500, 2999])
+    for (const size of [4, 9, 30]) assert.ok((await search(lines[row]!.slice(-size))).matching > 0);
 });
 
 test("escapedRows() returns the rows with a Unicode escape for a label name character", async () => {

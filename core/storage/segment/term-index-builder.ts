@@ -66,6 +66,8 @@ const ALLOWANCE_BYTES = 32 << 10;
 const TERM_OVERHEAD = 4;
 /** Distinct terms take about 70 bytes each while building, and random text has one every 8 bytes. */
 const FULL_TERMS = 160_000;
+/** A group cannot end within a chunk, so beyond this count the words of further rows are dropped. */
+const MAX_TERMS = 240_000;
 
 const LONG_S = utf8("\u017f");
 const KELVIN_SIGN = utf8("\u212a");
@@ -110,6 +112,8 @@ export class TermIndexBuilder implements TermSink {
   #view = toDataView(this.#text);
   #lineStart = 0;
   #lineEnd = 0;
+  /** Set if words were dropped unseen, which a filter would therefore lack. */
+  #hasSkippedRows = false;
 
   constructor() {
     // A marker's text is a control character, which no search looks up.
@@ -120,6 +124,7 @@ export class TermIndexBuilder implements TermSink {
 
   /** Indexes `text[start, end)` as the next row. */
   addLine(text: Uint8Array, view: DataView, start: number, end: number): void {
+    if (this.#terms.count >= MAX_TERMS) return void this.#skipLine(text, start, end);
     this.#text = text;
     this.#view = view;
     this.#lineStart = start;
@@ -137,6 +142,7 @@ export class TermIndexBuilder implements TermSink {
     start: number,
     end: number,
   ): void {
+    if (this.#terms.count >= MAX_TERMS) return void this.#skipLine(text, start, end);
     const listEnd = words[list]!;
     for (let position = list + LIST_ITEMS; position < listEnd; position++) {
       const entry = words[position]!;
@@ -152,6 +158,13 @@ export class TermIndexBuilder implements TermSink {
       this.#addOccurrence(words[entry]!);
     }
     if (words[list + LIST_TAG] === 1) this.#markFoldingAndEscapes(text, start, end);
+    this.#rowEnds.push(this.#occurrences.length);
+  }
+
+  #skipLine(text: Uint8Array, start: number, end: number): void {
+    this.#hasSkippedRows = true;
+    this.#addOccurrence(MARKERS.dropped);
+    this.#markFoldingAndEscapes(text, start, end);
     this.#rowEnds.push(this.#occurrences.length);
   }
 
@@ -268,7 +281,8 @@ export class TermIndexBuilder implements TermSink {
       );
       const rareThreshold = this.#findRareThreshold(dictionaryBudget, postingsBudget);
       if (rareThreshold > 0) {
-        filter = this.#buildFilter(rareThreshold, FILTER_SHARE * lineBytes);
+        if (!this.#hasSkippedRows)
+          filter = this.#buildFilter(rareThreshold, FILTER_SHARE * lineBytes);
         this.#replaceRare(rareThreshold, () => this.#addOccurrence(MARKERS.dropped));
       }
     }
@@ -313,7 +327,8 @@ export class TermIndexBuilder implements TermSink {
    * at or below the threshold.
    */
   #replaceRare(rareThreshold: number, replace: (term: number) => void): void {
-    const occurrences = this.#occurrences.values;
+    const replaced = this.#occurrences;
+    const occurrences = replaced.values;
     const rowEnds = this.#rowEnds.view();
     const counts = this.#rowCounts;
     this.#occurrences = new IntList();
@@ -328,9 +343,12 @@ export class TermIndexBuilder implements TermSink {
       }
       this.#rowEnds.push(this.#occurrences.length);
     }
+    replaced.release();
   }
 
   #splitIntoWords(term: number): void {
+    // The term stays whole, and is dropped if it does not fit. Its grams include those of its words.
+    if (this.#terms.count >= MAX_TERMS) return void this.#addOccurrence(term);
     const { bytes, view, offsets } = this.#terms;
     findWords(bytes, offsets[term]!, offsets[term + 1]!, (start, end) => {
       const isWhole = end - start === this.#terms.size(term);
