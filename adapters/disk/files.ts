@@ -73,15 +73,19 @@ export async function renameWithRetry(from: string, to: string): Promise<void> {
 const MAX_SYNCED_WRITE_BYTES = 512 << 10;
 
 /** Creates a file that must not exist yet, and resolves when its content is on disk. */
-export async function createSyncedFile(path: string, bytes: Uint8Array): Promise<void> {
+export async function createSyncedFile(
+  path: string,
+  bytes: Uint8Array | Iterable<Uint8Array>,
+): Promise<void> {
   // An empty file has no write that would sync it.
-  if (HAS_SYNCED_WRITES && bytes.length > 0 && bytes.length <= MAX_SYNCED_WRITE_BYTES) {
+  const size = bytes instanceof Uint8Array ? bytes.length : Infinity;
+  if (HAS_SYNCED_WRITES && size > 0 && size <= MAX_SYNCED_WRITE_BYTES) {
     const { O_WRONLY, O_CREAT, O_EXCL, O_SYNC } = fs.constants;
     return await writeFile(path, bytes, { flag: O_WRONLY | O_CREAT | O_EXCL | O_SYNC });
   }
   const file = await open(path, "wx");
   try {
-    await file.writeFile(bytes);
+    for (const piece of bytes instanceof Uint8Array ? [bytes] : bytes) await file.writeFile(piece);
     await (fullSync?.(file.fd) ?? file.sync());
   } finally {
     await file.close();

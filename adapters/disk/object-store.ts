@@ -8,15 +8,17 @@ import { dirname, join } from "node:path";
 import { compareText } from "../../core/lib/bytes/text.ts";
 import { mapConcurrent } from "../../core/lib/concurrency/map-concurrent.ts";
 import { assert } from "../../core/model/errors.ts";
-import type {
-  CallOptions,
-  Folders,
-  GetOptions,
-  ListOptions,
-  MeasureDisk,
-  ObjectInfo,
-  ObjectStore,
-  PutOptions,
+import {
+  type CallOptions,
+  type Folders,
+  type GetOptions,
+  type ListOptions,
+  type MeasureDisk,
+  type ObjectBytes,
+  type ObjectInfo,
+  type ObjectStore,
+  type PutOptions,
+  readPieces,
 } from "../../core/ports/object-store.ts";
 import {
   createSyncedFile,
@@ -76,7 +78,7 @@ export class DiskObjectStore implements ObjectStore {
     return bytes;
   }
 
-  async put(key: string, bytes: Uint8Array, options: PutOptions = {}): Promise<boolean> {
+  async put(key: string, bytes: ObjectBytes, options: PutOptions = {}): Promise<boolean> {
     options.signal?.throwIfAborted();
     const target = this.#path(key);
     const mode = { ifAbsent: options.ifAbsent === true, isDurable: this.#isDurable };
@@ -201,7 +203,7 @@ export async function measureDiskAbove(path: string): ReturnType<MeasureDisk> {
 
 async function writeObject(
   target: string,
-  bytes: Uint8Array,
+  bytes: ObjectBytes,
   { ifAbsent, isDurable }: { ifAbsent: boolean; isDurable: boolean },
 ): Promise<boolean> {
   const folder = dirname(target);
@@ -237,10 +239,11 @@ async function removeTempFile(path: string): Promise<void> {
 /**
  * Creates a file and its directory. Retries if a concurrent delete prunes the directory in between.
  */
-async function createFile(path: string, bytes: Uint8Array, isDurable: boolean): Promise<void> {
+async function createFile(path: string, bytes: ObjectBytes, isDurable: boolean): Promise<void> {
   const folder = dirname(path);
   for (let tries = 1; ; tries++) {
-    const written = isDurable ? createSyncedFile(path, bytes) : writeFile(path, bytes);
+    const content = bytes instanceof Uint8Array ? bytes : readPieces(bytes);
+    const written = isDurable ? createSyncedFile(path, content) : writeFile(path, content);
     const created = written.then(() => true);
     // On the tenth try, a missing directory is thrown as an error.
     if (await ignoreErrorCodes(tries < 10 ? ["ENOENT"] : [], created)) return;

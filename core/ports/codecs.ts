@@ -48,6 +48,8 @@ export interface Codecs {
 export interface StreamingCompressor {
   /** The caller may reuse the bytes once this resolves. */
   write(bytes: Uint8Array): Promise<void>;
-  /** Returns the whole compressed output. No write may follow. */
+  /** Returns output that is ready, so that it need not be held until the end. */
+  drain?(): Uint8Array;
+  /** Returns the compressed output that has not been drained. No write may follow. */
   finish(): Promise<Uint8Array>;
 }

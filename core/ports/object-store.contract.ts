@@ -1,5 +1,7 @@
 /** The tests that every ObjectStore (S3, a local folder, memory and so on) must pass. */
+
 import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
 import { test } from "node:test";
 import type { ListOptions, ObjectStore } from "./object-store.ts";
 
@@ -40,6 +42,17 @@ export function objectStoreContract(name: string, create: () => Promise<ObjectSt
     for (const value of ["longer than before", "short", ""]) {
       assert.equal(await store.put("key", bytes(value)), true);
       assert.equal(await readText(store, "key"), value);
+    }
+  });
+
+  test(`${name}: put() stores bytes that it must read in ranges`, async () => {
+    const store = await create();
+    // The larger size takes two parts in a multipart upload.
+    for (const length of [5, (8 << 20) + 5]) {
+      const content = new Uint8Array(length);
+      for (let index = 0; index < length; index += 1001) content[index] = 1 + (index % 251);
+      await store.put("key", { length, subarray: (start, end) => content.slice(start, end) });
+      assert.ok(Buffer.from(content).equals((await store.get("key"))!));
     }
   });
 

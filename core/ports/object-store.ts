@@ -14,7 +14,7 @@ export interface ObjectStore {
    * failure never leaves a partial object. With `ifAbsent`, an existing object is kept and the
    * result is false. The store neither modifies nor retains `bytes`.
    */
-  put(key: string, bytes: Uint8Array, options?: PutOptions): Promise<boolean>;
+  put(key: string, bytes: ObjectBytes, options?: PutOptions): Promise<boolean>;
 
   /**
    * The objects whose key starts with `prefix`, in key order.
@@ -30,6 +30,24 @@ export interface ObjectStore {
 
   /** Removes an object. A missing object is ignored. */
   delete(key: string, options?: CallOptions): Promise<void>;
+}
+
+/** The content of a new object: a Uint8Array, or for a large object, bytes on the local disk. */
+export interface ObjectBytes {
+  readonly length: number;
+  /** The range is truncated at the end of the bytes. */
+  subarray(start: number, end: number): Uint8Array;
+}
+
+const PIECE_BYTES = 1 << 20;
+
+export function readWhole(bytes: ObjectBytes): Uint8Array {
+  return bytes instanceof Uint8Array ? bytes : bytes.subarray(0, bytes.length);
+}
+
+export function* readPieces(bytes: ObjectBytes): Generator<Uint8Array> {
+  for (let start = 0; start < bytes.length; start += PIECE_BYTES)
+    yield bytes.subarray(start, start + PIECE_BYTES);
 }
 
 export interface Folders {

@@ -14,7 +14,7 @@ const ORDER: Readonly<Record<string, string>> = {
   "": "core < adapters < cmd < fixtures scripts",
   core: "model < ports < lib < config logql sim < storage cluster < analysis < ingest < query < ruler < server < agent",
   "core/lib":
-    "bytes concurrency go < cache compress in-memory log-format net text < regex < labels template",
+    "bytes concurrency go < cache compress in-memory log-format net spill text < regex < labels template",
   "core/logql": "syntax < stages < search",
   "core/storage": "chunk tsdb wal objstore < boltdb segment deletes < store < repair < compactor",
   "core/analysis": "logfile patterns < sampling < cost outliers summary",

@@ -3,14 +3,16 @@
 import { backoffMs } from "../../../core/lib/concurrency/backoff.ts";
 import { Unavailable } from "../../../core/model/errors.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
-import type {
-  CallOptions,
-  Folders,
-  GetOptions,
-  ListOptions,
-  ObjectInfo,
-  ObjectStore,
-  PutOptions,
+import {
+  type CallOptions,
+  type Folders,
+  type GetOptions,
+  type ListOptions,
+  type ObjectBytes,
+  type ObjectInfo,
+  type ObjectStore,
+  type PutOptions,
+  readWhole,
 } from "../../../core/ports/object-store.ts";
 import { throwIfSubrequestLimit } from "../../../core/storage/objstore/failure.ts";
 import type { R2Bucket, R2Object, R2Page } from "./binding.ts";
@@ -51,10 +53,12 @@ export class R2ObjectStore implements ObjectStore {
     });
   }
 
-  async put(key: string, bytes: Uint8Array, options: PutOptions = {}): Promise<boolean> {
+  async put(key: string, bytes: ObjectBytes, options: PutOptions = {}): Promise<boolean> {
     const onlyIf = new Headers({ "if-none-match": "*" });
     const request = options.ifAbsent === true ? { onlyIf } : {};
-    const written = await this.#call(options.signal, () => this.#bucket.put(key, bytes, request));
+    const written = await this.#call(options.signal, () =>
+      this.#bucket.put(key, readWhole(bytes), request),
+    );
     return written !== null;
   }
 

@@ -5,6 +5,8 @@
  */
 
 import { type ArgsDef, defineCommand } from "citty";
+import { createScratchDisk } from "../../../adapters/disk/unnamed-file.ts";
+import { watchLimit } from "../../../adapters/runtime/bun/gc.ts";
 import { loadConfig } from "../../../core/config/load.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import { NOOP_METER } from "../../../core/ports/meter.ts";
@@ -13,6 +15,7 @@ import type { PassOptions } from "../../../core/storage/compactor/pass.ts";
 import { runPass } from "../../../core/storage/compactor/pass.ts";
 import { endLeaseReservations, withLease } from "../../../core/storage/compactor/service.ts";
 import { stderrLogger } from "../../platform/logger.ts";
+import { anonymousMemory, memoryLimit } from "../../platform/memory.ts";
 import { runtime } from "../../platform/runtime.ts";
 import {
   createLeaseHolderId,
@@ -150,6 +153,8 @@ async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise
     ...(showsProgress && { onTable: drawTableProgress, onChunksMerged: drawMergeProgress }),
     ...(packAfterMs !== undefined && { recompression: createRecompressSettings(packAfterMs) }),
   };
+  // The engine does not know the memory limit, and would let garbage exceed it.
+  watchLimit(signal, memoryLimit(), undefined, anonymousMemory);
   const report = options.dryRun ? await runPass(options) : await runWithLease(options, runPass);
   if (showsProgress) process.stderr.write(CLEAR_LINE);
   if (report === undefined) return EXIT_LEASE_HELD;
@@ -208,6 +213,7 @@ export async function loadPassOptions(flags: Flags, logger: Logger): Promise<Lea
   const { buckets, schema } = await openWritableBuckets({ ...location, logger });
   return {
     ...runtime,
+    scratchDisk: createScratchDisk(),
     locations: listIndexLocations(buckets),
     schema,
     logger,
@@ -254,6 +260,7 @@ async function loadConfiguredOptions(flags: Flags, logger: Logger): Promise<Leas
   }
   return {
     ...runtime,
+    scratchDisk: createScratchDisk(),
     ...rest,
     locations: listIndexLocations(buckets),
     schema,

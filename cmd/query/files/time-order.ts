@@ -8,7 +8,7 @@ import { LineBounds } from "../../../core/analysis/logfile/line-splitter.ts";
 import { LineTimestamper } from "../../../core/analysis/logfile/line-timestamper.ts";
 import type { LogReader } from "../../../core/analysis/logfile/log-reader.ts";
 import { joinEvents } from "../../../core/analysis/logfile/multiline.ts";
-import type { NumberedLine } from "../../platform/external-sort.ts";
+import type { NumberedLine } from "../../platform/line-sort.ts";
 import type { Progress } from "../../terminal/progress.ts";
 
 /** "kept" is the order of a file that is oldest first, or that must not be sorted. */
@@ -93,9 +93,9 @@ export async function sortByTime(
   order: Order,
   { createProgress, signal }: SortOptions,
 ): Promise<void> {
-  const { ExternalSort } = await import("../../platform/external-sort.ts");
+  const { LineSort } = await import("../../platform/line-sort.ts");
   // Many files may be merged at once, so each keeps little in memory.
-  const sort = new ExternalSort({ residentBytes: 1 << 20 });
+  const sort = new LineSort({ residentBytes: 1 << 20 });
   const progress = createProgress?.();
   // Simultaneous events are listed newest first too. A line without a time stays below its event.
   const direction = order === "newest-first" ? -1 : 1;
@@ -121,10 +121,10 @@ export async function sortByTime(
         });
       }
       linesBefore += lineCount;
-      await sort.spillIfFull();
+      await sort.pauseIfDue();
       progress?.add({ bytes: text.length, items: lineCount, totalBytes: reader.file.size ?? 0 });
     }
-    const batches = await sort.finish();
+    const batches = sort.finish();
     const next = () => {
       const { done, value } = batches.next();
       return done ? undefined : joinLines(value);

@@ -7,6 +7,7 @@
 
 import { hostname } from "node:os";
 import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
+import { createScratchDisk } from "../../../adapters/disk/unnamed-file.ts";
 import type { Role } from "../../../core/config/targets.ts";
 import {
   defineModule,
@@ -89,7 +90,14 @@ export async function createContext(settings: AppSettings): Promise<ModuleContex
       ingesterSettings: settings.ingester,
       budgetBytes: chooseBudgetBytes(memoryLimit()),
     },
-    { ...runtime, ...telemetry, processMemory: processMemory(), cache: getMemoryCache(config) },
+    {
+      ...runtime,
+      ...telemetry,
+      processMemory: processMemory(),
+      cache: getMemoryCache(config),
+      // The system's temporary directory may be in memory.
+      scratchDisk: createScratchDisk(config.text("compactor.working_directory") || undefined),
+    },
   );
   metrics.onPrint((meter) => shared.memory.report(meter));
 

@@ -10,7 +10,7 @@ import type { Label } from "../../../core/model/labels.ts";
 import { MetadataBuilder } from "../../../core/model/metadata-builder.ts";
 import { concatenate } from "../../../core/storage/chunk/merge.ts";
 import { copyRows, sortedByTime } from "../../../core/storage/chunk/sort.ts";
-import type { NumberedLine } from "../../platform/external-sort.ts";
+import type { NumberedLine } from "../../platform/line-sort.ts";
 
 export function entriesToBlock(entries: readonly Entry[]): Block {
   return buildBlock(

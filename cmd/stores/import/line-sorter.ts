@@ -12,7 +12,7 @@ import type { Block, StreamId } from "../../../core/model/block.ts";
 import type { Labels } from "../../../core/model/labels.ts";
 import { withoutDuplicates } from "../../../core/storage/chunk/deduplicate.ts";
 import { pickRows } from "../../../core/storage/chunk/sort.ts";
-import { ExternalSort } from "../../platform/external-sort.ts";
+import { LineSort } from "../../platform/line-sort.ts";
 import {
   copyRowRange,
   encodeRowMetadata,
@@ -63,7 +63,7 @@ export class LineSorter {
   readonly #maxBufferBytes: number;
   readonly #streams = new Map<string, StreamBuffer>();
   /** Rows held back until `close`: those older than what was written, or all in strict mode. */
-  readonly #late: ExternalSort;
+  readonly #late: LineSort;
   #bufferedBytes = 0;
   #lateRows = 0;
 
@@ -72,7 +72,7 @@ export class LineSorter {
     this.#writer = writer;
     this.#distinct = options.distinct;
     this.#maxBufferBytes = options.maxBufferBytes ?? BUFFER_BYTES;
-    this.#late = new ExternalSort({ runBytes: this.#maxBufferBytes });
+    this.#late = new LineSort({ runBytes: this.#maxBufferBytes });
   }
 
   async send({ streams }: Batch): Promise<void> {
@@ -149,12 +149,12 @@ export class LineSorter {
         text: block.text.subarray(block.starts[row], block.ends[row]),
         metadata: encodeRowMetadata(block, row),
       });
-    await this.#late.spillIfFull();
+    await this.#late.pauseIfDue();
   }
 
   async #writeLate(): Promise<void> {
     const byNumber = [...this.#streams.values()];
-    for (const lines of await this.#late.finish()) {
+    for (const lines of this.#late.finish()) {
       for (let start = 0, end = 0; start < lines.length; start = end) {
         const { stream } = lines[start]!;
         while (lines[end]?.stream === stream) end++;

@@ -49,8 +49,10 @@ export function crc32cWithoutWasm(
 ): number {
   let crc = ~seed;
   let offset = start;
-  const [t0, t1, t2, t3, t4, t5, t6, t7, t8, t9, ta, tb, tc, td, te, tf] =
-    getTables() as unknown as Tables16;
+  // An array pattern would run an iterator, which takes longer than a short input.
+  const tables = getTables() as unknown as Tables16;
+  const { 0: t0, 1: t1, 2: t2, 3: t3, 4: t4, 5: t5, 6: t6, 7: t7 } = tables;
+  const { 8: t8, 9: t9, 10: ta, 11: tb, 12: tc, 13: td, 14: te, 15: tf } = tables;
   for (const last = end - 15; offset < last; offset += 16) {
     crc =
       tf[(bytes[offset]! ^ crc) & 255]! ^

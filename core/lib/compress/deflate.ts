@@ -63,7 +63,17 @@ export function createGzipStream(): StreamingCompressor {
   });
   // The failure is reported through write() or finish().
   done.catch(() => {});
+  let hasHeader = false;
+  const drain = () => {
+    if (!hasHeader && size < GZIP_HEADER.length) return new Uint8Array(0);
+    const output = asUint8Array(concatBytes(pieces.splice(0), size));
+    size = 0;
+    if (!hasHeader) withLokiHeader(output);
+    hasHeader = true;
+    return output;
+  };
   return {
+    drain,
     write: (piece) =>
       new Promise((resolve, reject) => {
         gzip.write(piece, (error) => (error ? reject(error) : resolve()));
@@ -71,7 +81,7 @@ export function createGzipStream(): StreamingCompressor {
     finish: async () => {
       gzip.end();
       await done;
-      return withLokiHeader(asUint8Array(concatBytes(pieces, size)));
+      return drain();
     },
   };
 }

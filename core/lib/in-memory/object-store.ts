@@ -1,13 +1,15 @@
 /** An object store in memory, for a server without persistence. */
 
-import type {
-  CallOptions,
-  Folders,
-  GetOptions,
-  ListOptions,
-  ObjectInfo,
-  ObjectStore,
-  PutOptions,
+import {
+  type CallOptions,
+  type Folders,
+  type GetOptions,
+  type ListOptions,
+  type ObjectBytes,
+  type ObjectInfo,
+  type ObjectStore,
+  type PutOptions,
+  readWhole,
 } from "../../ports/object-store.ts";
 import { compareText } from "../bytes/text.ts";
 
@@ -36,12 +38,12 @@ export class VolatileObjectStore implements ObjectStore {
     return stored.bytes.slice(offset, offset + size);
   }
 
-  async put(key: string, bytes: Uint8Array, options: PutOptions = {}): Promise<boolean> {
+  async put(key: string, bytes: ObjectBytes, options: PutOptions = {}): Promise<boolean> {
     options.signal?.throwIfAborted();
     const errorAfterWrite = this.intercept?.("put", key);
     if (options.ifAbsent && this.#objects.has(key)) return false;
     if (!this.#objects.has(key)) this.#keys = undefined;
-    this.#objects.set(key, { bytes: bytes.slice(), modifiedMs: this.#nowMs?.() });
+    this.#objects.set(key, { bytes: readWhole(bytes).slice(), modifiedMs: this.#nowMs?.() });
     if (errorAfterWrite !== undefined) throw errorAfterWrite;
     return true;
   }

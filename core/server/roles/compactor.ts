@@ -57,6 +57,7 @@ export function createCompactorRole(context: RoleContext, ports: CompactorPorts)
     appliedDeletes,
     holder,
     memory: context.memory.holder("compactor"),
+    scratchDisk: context.scratchDisk,
     locations: listIndexLocations(ports.buckets),
     tenantLimits: context.limits,
     ...(requests && { deletes: { requests, settings: deletes, barrier } }),

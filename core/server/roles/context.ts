@@ -17,6 +17,7 @@ import type { Codecs } from "../../ports/codecs.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { ProcessMemory } from "../../ports/process-memory.ts";
+import type { ScratchDisk } from "../../ports/scratch-disk.ts";
 import type { TaskWorkers } from "../../query/engine/exchange/tasks.ts";
 import type { QueryMemory } from "../../query/engine/runtime/query-memory.ts";
 import type { PartialResultRegion } from "../../query/engine/scan/partial-results.ts";
@@ -45,6 +46,7 @@ export interface RolePorts {
   readonly workers: TaskWorkers;
   readonly processMemory: ProcessMemory;
   readonly cache: MemoryCache;
+  readonly scratchDisk: ScratchDisk;
   readonly logger: Logger;
   readonly meter: Meter;
 }

@@ -53,6 +53,7 @@ export function createRoleBuckets(context: RoleContext, ports: StorePorts): Buck
   const indexSettings = {
     ...(keepsCopies && { onUpload: localIndexFiles.saveLocalCopy.bind(localIndexFiles) }),
     listingMs: Math.min(LISTING_MS, resyncMs),
+    scratchDisk: context.scratchDisk,
     flushCoverageMs: getFlushCoverageMs(context),
     readersBytes: config.bytes("storage_config.tsdb_shipper.open_files_bytes") / stores.length,
   };

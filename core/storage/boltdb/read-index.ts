@@ -7,14 +7,16 @@
  */
 
 import { growArray } from "../../lib/bytes/copy.ts";
+import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { release } from "../../lib/bytes/release.ts";
 import { compareText, fromUtf8 } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
+import { Scratch } from "../../lib/spill/scratch.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { SchemaVersion } from "../../model/schema.ts";
 import { ChunkColumns } from "../tsdb/chunk-columns.ts";
 import { writeChunkColumns } from "../tsdb/chunk-list.ts";
-import { MergedTenant } from "../tsdb/merged-tenant.ts";
+import { SeriesSorter } from "../tsdb/series-sorter.ts";
 import type { RawSeries } from "../tsdb/series-walk.ts";
 import { TENANT_LABEL } from "../tsdb/table.ts";
 import { writeIndex } from "../tsdb/write-merged.ts";
@@ -184,7 +186,9 @@ class BoltIndexConverter {
 
   async write(onlyTenant: string | undefined): Promise<Uint8Array> {
     const tenantLabelId = onlyTenant === undefined ? this.#internText(TENANT_LABEL) : undefined;
-    const merged = new MergedTenant(this.#texts);
+    // The result must fit in memory, so the sorted runs may stay there too.
+    const scratch = new Scratch({ bufferBytes: SORT_RUN_BYTES });
+    const sorter = new SeriesSorter(scratch);
     const { count } = this.#series;
     const getLabelRows = this.#labels.groupByFirstColumn(count);
     const getChunkRows = this.#chunks.groupByFirstColumn(count);
@@ -201,14 +205,13 @@ class BoltIndexConverter {
           ? undefined
           : ([tenantLabelId, this.#internText(tenant)] as const);
       const pairs = this.#buildLabelPairs(labelRows, tenantLabel);
-      merged.add(this.#buildRawSeries(rows, list), pairs, pairs.length / 2);
+      for (const [index, text] of pairs.entries()) pairs[index] = sorter.intern(this.#texts[text]!);
+      sorter.add(0, this.#buildRawSeries(rows, pairs, list));
     }
     this.#labels.free();
     this.#chunks.free();
-    const file = new ByteWriter(64 * 1024);
-    // The 2 is the version of the TSDB format.
-    await writeIndex(merged, 2, (piece) => file.raw(piece));
-    return file.take();
+    const { file } = await writeIndex(await sorter.finish(), 0, { version: 2, scratch });
+    return file.tail.take();
   }
 
   /**
@@ -242,7 +245,11 @@ class BoltIndexConverter {
   }
 
   /** Builds the form of a series that the TSDB merger takes. */
-  #buildRawSeries(rows: Uint32Array, list: ByteWriter): RawSeries {
+  #buildRawSeries(
+    rows: Uint32Array,
+    pairs: Uint32Array,
+    list: ByteWriter,
+  ): Omit<RawSeries, "reference"> {
     const columns = this.#columns;
     columns.clear();
     const cells = this.#chunks;
@@ -257,18 +264,15 @@ class BoltIndexConverter {
     return {
       fingerprintHigh: this.#chunks.cell(rows[0]!, CHUNK_COLUMN.fingerprintHigh),
       fingerprintLow: this.#chunks.cell(rows[0]!, CHUNK_COLUMN.fingerprintLow),
-      // The labels are passed to the merger separately.
-      labelSymbols: NO_REFS,
-      labelCount: 0,
+      labelSymbols: pairs,
+      labelCount: pairs.length / 2,
       chunkCount: columns.count,
-      chunksStart: 0,
-      chunksEnd: list.size,
-      bytes: list.view(),
+      chunks: new ByteCursor(list.view()),
     };
   }
 }
 
-const NO_REFS = new Uint32Array();
+const SORT_RUN_BYTES = 8 << 20;
 
 /**
  * Parses the chunk key of an index entry: `<fingerprint>:<from>:<through>:<checksum>` in hex, with

@@ -10,31 +10,31 @@
 
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
-import { Pacer } from "../../lib/concurrency/pacer.ts";
-import { labelsKey } from "../../lib/labels/labels.ts";
+import { ByteWindow } from "../../lib/spill/byte-window.ts";
+import type { ScratchBuffer } from "../../lib/spill/scratch.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
-import { getIndexVersion } from "../../model/schema.ts";
-import { chunkId } from "../store/segments/keys.ts";
 import type { StoredChunk } from "../store/sink.ts";
-import type { SeriesRefs } from "../tsdb/reader.ts";
-import { IndexWriter } from "../tsdb/writer.ts";
-import { compressIndexFile, MEMORY_FACTORS, removeIndex, uploadIndex } from "./index-io.ts";
+import type { StoredSeries } from "../tsdb/series-cursor.ts";
+import { IndexEdits } from "./index-edits.ts";
+import { removeIndex, uploadIndex } from "./index-io.ts";
 import type { ChunkJobOptions, TenantIndex } from "./index-jobs.ts";
-import { CREATED, type Mark, Marker, REPLACED } from "./marks.ts";
+import { CREATED, MAX_MARKS_PER_FILE, type Mark, Marker, REPLACED } from "./marks.ts";
 import type { MergedChunk } from "./merge-entries.ts";
 import { maxPendingUploadBytes, reserveForTask } from "./task-memory.ts";
 
 const CONCURRENT_UPLOADS = 8;
+/** A fingerprint, two times and a checksum. */
+const NAME_BYTES = 28;
 
 export class ChunkReplacement {
   readonly #index: TenantIndex;
   readonly #options: ChunkJobOptions;
   readonly #marker: Marker;
-  readonly #originals: Mark[] = [];
-  /** For each series, by its labels: the IDs of the replaced chunks, and the new ones. */
-  readonly #changes = new Map<string, { removed: Set<string>; added: ChunkRef[] }>();
+  readonly #edits: IndexEdits;
+  /** The names of the replaced chunks. */
+  readonly #originals: ScratchBuffer;
+  #originalCount = 0;
   #pending: StoredChunk[] = [];
   #pendingBytes = 0;
   #reserved: Promise<void> | undefined;
@@ -43,11 +43,13 @@ export class ChunkReplacement {
     this.#index = index;
     this.#options = options;
     this.#marker = new Marker({ ...options, store: options.objects });
+    this.#edits = new IndexEdits(index.reader, index.scratch);
+    this.#originals = index.scratch.createBuffer();
   }
 
   /** The number of chunks that have been replaced so far. */
   get originalCount(): number {
-    return this.#originals.length;
+    return this.#originalCount;
   }
 
   /**
@@ -55,22 +57,21 @@ export class ChunkReplacement {
    * chunk that stays or was added. The caller must have taken the space for `created`.
    */
   async replace(
-    { labels, fingerprint }: SeriesRefs,
+    { reference, labels, fingerprint }: StoredSeries,
     originals: readonly ChunkRef[],
     created: readonly MergedChunk[],
   ): Promise<void> {
     const { tenant } = this.#index;
     await (this.#reserved ??= this.#reserve());
-    const { removed, added } = getOrInsert(this.#changes, labelsKey(labels), () => ({
-      removed: new Set<string>(),
-      added: [],
-    }));
-    for (const ref of originals) {
-      removed.add(chunkId({ fingerprint, ref }));
-      this.#originals.push({ tenant, fingerprint, ...ref, reason: REPLACED });
+    this.#edits.add({ reference, removed: [...originals], added: created.map(({ ref }) => ref) });
+    for (const { fromMs, throughMs, checksum } of originals) {
+      const out = this.#originals.tail;
+      for (const number of [fingerprint, BigInt(fromMs), BigInt(throughMs)]) out.u64(number);
+      out.u32(checksum);
+      this.#originals.commit();
+      this.#originalCount++;
     }
     for (const { ref, object } of created) {
-      added.push(ref);
       this.#pending.push({ tenant, labels, fingerprint, ref, object });
       this.#pendingBytes += object.length;
     }
@@ -79,21 +80,13 @@ export class ChunkReplacement {
 
   /** Returns the key of the tenant's index file afterwards. */
   async commit(): Promise<string> {
-    const { table, tenant, key: oldKey, reader } = this.#index;
-    const { schema, codecs, clock, signal } = this.#options;
+    const { table, tenant, key: oldKey } = this.#index;
+    const { schema, signal } = this.#options;
     signal?.throwIfAborted();
-    if (this.#originals.length === 0) return oldKey;
+    if (this.#originalCount === 0) return oldKey;
     await this.#uploadPending();
-    const writer = new IndexWriter({ version: getIndexVersion(table.period) });
-    const pacer = new Pacer(clock, signal, "background");
-    for (const { labels, fingerprint, chunks } of reader.wholeSeries()) {
-      const { removed, added = [] } = this.#changes.get(labelsKey(labels)) ?? {};
-      const kept = chunks.filter((ref) => !removed?.has(chunkId({ fingerprint, ref })));
-      writer.add(labels, fingerprint, kept.concat(added));
-      await pacer.step();
-    }
-    const compressed = await compressIndexFile(writer.finish(), { table, tenant, schema }, codecs);
-    await this.#marker.mark(this.#originals);
+    const compressed = await this.#edits.apply({ table, tenant, schema }, this.#options);
+    await this.#markOriginals();
     const key = await uploadIndex(
       { table, tenant, existingKeys: [oldKey], compressed },
       this.#options,
@@ -102,14 +95,25 @@ export class ChunkReplacement {
     return key;
   }
 
+  async #markOriginals(): Promise<void> {
+    const { tenant } = this.#index;
+    const names = new ByteWindow(this.#originals.contents);
+    const marks: Mark[] = [];
+    for (let index = 0; index < this.#originalCount; index++) {
+      const name = names.seek(index * NAME_BYTES, NAME_BYTES);
+      const fingerprint = name.u64();
+      const times = { fromMs: Number(name.i64()), throughMs: Number(name.i64()) };
+      marks.push({ tenant, fingerprint, ...times, checksum: name.u32(), reason: REPLACED });
+      if (marks.length === MAX_MARKS_PER_FILE) await this.#marker.mark(marks.splice(0));
+    }
+    await this.#marker.mark(marks);
+  }
+
   /** Most index files need no change, so this waits for the first one. */
-  async #reserve(): Promise<void> {
-    const { memory, sizeBytes, key } = this.#index;
-    const options = this.#options;
-    const rewriteBytes = (MEMORY_FACTORS.rewrite - MEMORY_FACTORS.read) * sizeBytes;
+  #reserve(): Promise<void> {
     // One buffer of new chunks fills while the previous one is uploaded.
-    await reserveForTask(memory, 2 * maxPendingUploadBytes(options), "new chunks", options);
-    await reserveForTask(memory, rewriteBytes, `index file ${key}`, options);
+    const bytes = 2 * maxPendingUploadBytes(this.#options);
+    return reserveForTask(this.#index.scratch.memory, bytes, "new chunks", this.#options);
   }
 
   async #uploadPending(): Promise<void> {

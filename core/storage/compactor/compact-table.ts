@@ -7,15 +7,16 @@
  * an old and a new file may reference the same chunk, which readers and the next run deduplicate.
  * This relies on uploaded files being immutable.
  *
- * A backlog of multi-tenant files that does not fit in memory is merged in several such rounds.
+ * The merge spills to the local disk. If memory still runs short, as when that disk is full, a
+ * backlog of multi-tenant files is merged in several such rounds.
  */
 
-import { release } from "../../lib/bytes/release.ts";
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
-import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { printByteSize } from "../../lib/go/byte-size.ts";
 import { printGoDuration } from "../../lib/go/duration.ts";
-import { getIndexVersion, isBolt, type Schema } from "../../model/schema.ts";
+import type { ReadableBytes } from "../../lib/spill/byte-window.ts";
+import type { Scratch } from "../../lib/spill/scratch.ts";
+import type { Schema } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { MeasureDisk, ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkStore } from "../store/chunks/chunk-store.ts";
@@ -24,17 +25,17 @@ import type { SegmentWriter } from "../store/segments/writer.ts";
 import { DELETE_REQUESTS, type Table, tableNamed } from "../tsdb/table.ts";
 import type { WrittenIndex } from "../tsdb/write-merged.ts";
 import {
-  compressMergedIndex,
-  fetchIndexBytes,
+  compressWrittenIndex,
+  consumeIndexBytes,
+  getWrittenVersion,
   type IndexDeps,
   listTable,
   removeIndex,
   type TableFiles,
   uploadIndex,
-  withFileContext,
 } from "./index-io.ts";
 import { type AddedFile, IndexMerge } from "./merge-index.ts";
-import { limitToShare, withTaskMemory } from "./task-memory.ts";
+import { isShortOfMemory, withScratch } from "./task-memory.ts";
 import { verifyIndexes } from "./verify-indexes.ts";
 
 /**
@@ -176,8 +177,8 @@ async function mergeInRounds(table: Table, listed: TableFiles, options: TableOpt
   let report = { ...EMPTY_REPORT, tables: 1, filesIn: backlog.size };
   let files = listed;
   for (;;) {
-    const round = await withTaskMemory(options, (memory) =>
-      new TableMerger(table, memory, options).run([...backlog], files),
+    const round = await withScratch(options, (scratch) =>
+      new TableMerger(table, scratch, options).run([...backlog], files),
     );
     report = round.reports.reduce(sumReports, report);
     for (const { tenant } of round.jobs) mergedTenants.add(tenant);
@@ -228,25 +229,23 @@ const EMPTY_REPORT: CompactReport = {
 
 const CONCURRENT_DOWNLOADS = 4;
 
-/** A round takes no more multi-tenant files once they fill this share of the compactor's memory. */
-const ROUND_MEMORY_SHARE = 1 / 4;
-
 const MAX_LOGGED_TENANTS = 5;
 
 /** One round of a table's compaction. */
 class TableMerger {
   readonly #table: Table;
   readonly #options: TableOptions;
-  readonly #merge = new IndexMerge();
+  readonly #scratch: Scratch;
+  readonly #merge: IndexMerge;
   /** Whether every series in the multi-tenant files has an invalid tenant name. */
   #hasOnlyInvalidTenants = false;
   /** The series and chunk counts of each tenant that has exactly one single-tenant file. */
   readonly #singleFiles = new Map<Tenant, AddedFile>();
-  readonly #memory: MemoryReservation;
 
-  constructor(table: Table, memory: MemoryReservation, options: TableOptions) {
+  constructor(table: Table, scratch: Scratch, options: TableOptions) {
     this.#table = table;
-    this.#memory = memory;
+    this.#scratch = scratch;
+    this.#merge = new IndexMerge(scratch, options);
     this.#options = options;
   }
 
@@ -257,7 +256,7 @@ class TableMerger {
   async run(backlog: readonly string[], files: TableFiles) {
     const { dryRun, logger, onlySplits } = this.#options;
     const inputs = await this.#addMultiTenant(backlog);
-    const jobs = planTable(onlySplits ? new Map() : files.tenantFiles, this.#merge.tenants.keys());
+    const jobs = planTable(onlySplits ? new Map() : files.tenantFiles, this.#merge.tenants);
     for (const job of jobs) await this.#addSingleTenant(job);
 
     if (jobs.length > 0 && !dryRun)
@@ -270,53 +269,70 @@ class TableMerger {
     return { inputs, jobs, reports };
   }
 
+  /** A file's size is known only once it has arrived, so several at once could exceed a budget. */
+  get #concurrentDownloads(): number {
+    return Number.isFinite(this.#scratch.maxBytes) ? 1 : CONCURRENT_DOWNLOADS;
+  }
+
   /** Adds files until the round is full, and returns the keys of those that it added. */
   async #addMultiTenant(keys: readonly string[]): Promise<string[]> {
-    const maxBytes = limitToShare(Infinity, ROUND_MEMORY_SHARE, this.#options);
     const addedKeys: string[] = [];
-    // A file's size is known only once it has arrived, so several at once could overfill the round.
-    const concurrency = Number.isFinite(maxBytes) ? 1 : CONCURRENT_DOWNLOADS;
-    await mapConcurrent(keys, concurrency, async (key) => {
-      if (this.#memory.usedBytes > maxBytes) return;
+    await mapConcurrent(keys, this.#concurrentDownloads, async (key) => {
+      if (addedKeys.length > 0 && isShortOfMemory(this.#options)) return;
       addedKeys.push(key);
       await this.#download(key, (bytes) => this.#merge.addMultiTenant(bytes));
     });
-    this.#hasOnlyInvalidTenants = this.#merge.tenants.size === 0;
+    this.#hasOnlyInvalidTenants = this.#merge.tenants.length === 0;
     return addedKeys;
   }
 
   async #addSingleTenant({ tenant, tenantFiles }: TenantJob): Promise<void> {
-    const add = (bytes: Uint8Array) => {
-      const added = this.#merge.addSingleTenant(bytes, tenant);
+    const add = async (bytes: ReadableBytes) => {
+      const added = await this.#merge.addSingleTenant(bytes, tenant);
       if (tenantFiles.length === 1) this.#singleFiles.set(tenant, added);
     };
-    await mapConcurrent(tenantFiles, CONCURRENT_DOWNLOADS, (key) => this.#download(key, add));
+    await mapConcurrent(tenantFiles, this.#concurrentDownloads, (key) => this.#download(key, add));
   }
 
   /** Replaces a tenant's own files and its share of the multi-tenant files with one file. */
   async #replace({ tenant, tenantFiles }: TenantJob, files: TableFiles): Promise<CompactReport> {
-    const { signal, dryRun, codecs, schema } = this.#options;
+    const { signal, dryRun } = this.#options;
     signal?.throwIfAborted();
     const table = this.#table;
-    // A BoltDB index is always read as version 2.
-    const version = isBolt(table.period) ? 2 : getIndexVersion(table.period);
-    const merged = this.#merge.tenants.get(tenant);
-    if (merged === undefined || merged.seriesCount === 0) {
-      await this.#remove(tenantFiles, tenant);
-      return { ...EMPTY_REPORT, tenants: 1, filesIn: tenantFiles.length };
-    }
-    const compressed = await compressMergedIndex(merged, { table, schema, tenant }, codecs);
-    // Free the merged series early, since they use a lot of memory.
-    this.#merge.releaseTenant(tenant);
+    const version = getWrittenVersion(table);
+    const written = await this.#merge.write(tenant, version);
+    const report = { ...EMPTY_REPORT, tenants: 1, filesIn: tenantFiles.length };
     // Fast path: an interrupted run already wrote this tenant's file.
-    if (isAlreadyMerged(this.#singleFiles.get(tenant), compressed.written, version))
-      return { ...EMPTY_REPORT, tenants: 1 };
-    const report = { tables: 0, tenants: 1, filesIn: tenantFiles.length, filesOut: 1 };
-    if (dryRun) return { ...report, bytes: 0 };
-    const existingKeys = files.tenantFiles.get(tenant) ?? [];
-    await uploadIndex({ table, tenant, existingKeys, compressed }, this.#options);
+    const isDone = isAlreadyMerged(this.#singleFiles.get(tenant), written, version);
+    if (written.series === 0 || isDone || dryRun) written.file.close();
+    if (written.series === 0) {
+      await this.#remove(tenantFiles, tenant);
+      return report;
+    }
+    if (isDone) return { ...report, filesIn: 0 };
+    if (dryRun) return { ...report, filesOut: 1 };
+    const bytes = await this.#upload(written, files.tenantFiles.get(tenant) ?? [], tenant);
     await this.#remove(tenantFiles, tenant);
-    return { ...report, bytes: compressed.stored.length };
+    return { ...report, filesOut: 1, bytes };
+  }
+
+  /** Returns the size of the uploaded object. */
+  #upload(
+    written: WrittenIndex,
+    existingKeys: readonly string[],
+    tenant?: Tenant,
+  ): Promise<number> {
+    const { schema, codecs } = this.#options;
+    const target = { table: this.#table, ...(tenant !== undefined && { tenant }) };
+    return withScratch(this.#options, async (scratch) => {
+      const compressed = await compressWrittenIndex(
+        written,
+        { ...target, schema },
+        { codecs, scratch },
+      );
+      await uploadIndex({ ...target, existingKeys, compressed }, this.#options);
+      return compressed.stored.length;
+    });
   }
 
   /**
@@ -324,36 +340,31 @@ class TableMerger {
    * deleted. Returns true if the only input holds nothing else and must be kept.
    */
   async #preserveInvalidTenants(inputs: readonly string[], files: TableFiles): Promise<boolean> {
-    const { invalidTenantSeries, invalidTenants } = this.#merge;
-    if (invalidTenantSeries.seriesCount === 0) return false;
+    const { invalidTenants } = this.#merge;
+    if (invalidTenants.length === 0) return false;
     const table = this.#table;
+    const written = await this.#merge.write(undefined, getWrittenVersion(table));
     this.#options.logger.log("warn", "skipped series whose tenant is not a valid folder name", {
       "table-name": table.name,
-      series: invalidTenantSeries.seriesCount,
+      series: written.series,
       tenants: invalidTenants.slice(0, MAX_LOGGED_TENANTS).join(", "),
     });
     if (inputs.length === 1 && this.#hasOnlyInvalidTenants) return true;
     if (this.#options.dryRun) return false;
-    const { schema, codecs } = this.#options;
-    const compressed = await compressMergedIndex(invalidTenantSeries, { table, schema }, codecs);
-    await uploadIndex({ table, existingKeys: files.multiTenantFiles, compressed }, this.#options);
+    await this.#upload(written, files.multiTenantFiles);
     return false;
   }
 
   /** Downloads a file and passes it to `add`. */
-  async #download(key: string, add: (bytes: Uint8Array) => unknown): Promise<void> {
+  async #download(key: string, add: (bytes: ReadableBytes) => Promise<unknown>): Promise<void> {
     const { logger, clock } = this.#options;
     const startMs = clock.ticksMs();
-    const bytes = await fetchIndexBytes(
-      key,
-      { purpose: "merge", memory: this.#memory },
-      this.#options,
-    );
+    const sizeBytes = await consumeIndexBytes(key, this.#options, async (bytes) => {
+      await add(bytes);
+      return bytes.length;
+    });
     // Loki formats sizes as `13 kB`.
-    const size = printByteSize(bytes.length).replace(/(?=[A-Za-z]+$)(?<=\d)/, " ");
-    withFileContext(key, () => add(bytes));
-    // The merge has copied what it needs.
-    release(bytes);
+    const size = printByteSize(sizeBytes).replace(/(?=[A-Za-z]+$)(?<=\d)/, " ");
     logger.log("info", "downloaded file", {
       "table-name": this.#table.name,
       "file-name": key.slice(key.lastIndexOf("/") + 1),
@@ -389,14 +400,17 @@ export interface TenantJob {
   readonly tenantFiles: readonly string[];
 }
 
-/** Returns a job for each tenant that has several files, or series in a multi-tenant file. */
+/**
+ * Returns a job for each tenant that has series in a multi-tenant file or several files, in the order
+ * in which the merge meets them.
+ */
 function planTable(
   files: TableFiles["tenantFiles"],
   tenantsInSharedFiles: Iterable<Tenant>,
 ): TenantJob[] {
   const touched = new Set(tenantsInSharedFiles);
   for (const [tenant, tenantFiles] of files) if (tenantFiles.length > 1) touched.add(tenant);
-  return [...touched].sort().map((tenant) => ({ tenant, tenantFiles: files.get(tenant) ?? [] }));
+  return [...touched].map((tenant) => ({ tenant, tenantFiles: files.get(tenant) ?? [] }));
 }
 
 function newestFirst<T extends { readonly number: number }>(tables: readonly T[]): T[] {

@@ -19,6 +19,7 @@ import type {
   Folders,
   GetOptions,
   ListOptions,
+  ObjectBytes,
   ObjectInfo,
   ObjectStore,
   PutOptions,
@@ -56,7 +57,7 @@ export class ConsistentListingStore implements ObjectStore {
     return this.#store.get(key, options);
   }
 
-  async put(key: string, bytes: Uint8Array, options?: PutOptions): Promise<boolean> {
+  async put(key: string, bytes: ObjectBytes, options?: PutOptions): Promise<boolean> {
     if (!isTracked(key)) return await this.#store.put(key, bytes, options);
     // Recorded first, because a request that fails may have stored the object.
     for (const folder of parentFolders(key))

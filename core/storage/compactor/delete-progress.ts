@@ -6,6 +6,7 @@
  * If the state is corrupt, deletion continues and logs that the counts may be too low. If a later
  * release wrote it, deletion waits for that release.
  */
+
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import {
   decodeVersionedJson,
@@ -14,11 +15,13 @@ import {
   parseVersionedJson,
   UnknownVersion,
 } from "../../lib/bytes/versioned-json.ts";
+import { ExternalSort, type SortFormat } from "../../lib/spill/external-sort.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
 import { DELETE_BATCH_KEY, DELETE_PROGRESS_PREFIX } from "./keys.ts";
+import { type MemoryDeps, withScratch } from "./task-memory.ts";
 
 export type Outcome = "removed" | "rewritten";
 
@@ -80,10 +83,32 @@ export async function hasUnfinishedDeletes(deps: ReadDeps): Promise<(tenant: str
   }
 }
 
-export async function readProgress(
-  { store, logger }: ReadDeps,
-  key: string,
-): Promise<ChunkOutcome[]> {
+/** Visits the latest saved outcome of each chunk. */
+export function forEachOutcome(
+  deps: ReadDeps & MemoryDeps,
+  visit: (outcome: ChunkOutcome) => void,
+): Promise<void> {
+  return withScratch(deps, async (scratch) => {
+    const sort = new ExternalSort(BY_CHUNK, scratch);
+    for (const key of await listKeys(deps.store, DELETE_PROGRESS_PREFIX))
+      for (const outcome of await readProgress(deps, key)) sort.add(outcome);
+    let latest: ChunkOutcome | undefined;
+    for (const outcome of sort.sorted()) {
+      if (latest !== undefined && latest.chunk !== outcome.chunk) visit(latest);
+      latest = outcome;
+    }
+    if (latest !== undefined) visit(latest);
+  });
+}
+
+const BY_CHUNK: SortFormat<ChunkOutcome> = {
+  compare: (a, b) => (a.chunk < b.chunk ? -1 : Number(a.chunk > b.chunk)),
+  measure: ({ lines }) => 256 + 128 * lines.length,
+  write: (out, outcome) => out.string(JSON.stringify(outcome)),
+  read: (cursor) => JSON.parse(cursor.string()),
+};
+
+async function readProgress({ store, logger }: ReadDeps, key: string): Promise<ChunkOutcome[]> {
   const bytes = await store.get(key);
   // Every record ends with a newline, so the last piece of the split is dropped.
   const lines = bytes === undefined ? [] : fromUtf8(bytes).split("\n").slice(0, -1);

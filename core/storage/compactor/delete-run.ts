@@ -20,7 +20,7 @@ import type { LimitsProvider } from "../../model/limits.ts";
 import { groupBy } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
-import type { Clock, Random } from "../../ports/clock.ts";
+import type { Random } from "../../ports/clock.ts";
 import type { DeleteRequests, RewrittenRequest } from "../../ports/delete-requests.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
@@ -33,13 +33,14 @@ import {
   type ChunkOutcome,
   clearProgress,
   encodeProgress,
+  forEachOutcome,
   type Outcome,
   readBatch,
-  readProgress,
 } from "./delete-progress.ts";
 import { affects, type TableFailure } from "./failure.ts";
 import { createTimestampedKey, DELETE_BATCH_KEY, DELETE_PROGRESS_PREFIX } from "./keys.ts";
 import { formatChunkName } from "./marks.ts";
+import type { MemoryDeps } from "./task-memory.ts";
 
 /**
  * A margin after the cancellation period, so that a late cancellation does not race with the run.
@@ -62,13 +63,12 @@ export type FlushBarrier = (
   signal?: AbortSignal,
 ) => Promise<readonly DeleteRequest[]>;
 
-export interface DeleteRunDeps {
+export interface DeleteRunDeps extends MemoryDeps {
   readonly barrier?: FlushBarrier;
   readonly signal?: AbortSignal;
   readonly store: ObjectStore;
   readonly requests: DeleteRequests;
   readonly limits: LimitsProvider;
-  readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
   readonly search?: ByteSearch;
@@ -215,11 +215,19 @@ export class DeleteRun {
   async finish(failures: readonly TableFailure[]): Promise<FinishedRequest[]> {
     const { store, requests, clock, dryRun } = this.#deps;
     if (dryRun) return [];
-    const outcomes = this.#repeated ? this.#outcomes : await this.#loadOutcomes();
-    const interrupted = this.#findInterrupted(failures, outcomes);
+    const sums = new Map<string, RequestTotals>();
+    const affected = new Set<string>();
+    const visit = (outcome: ChunkOutcome) => {
+      addToTotals(sums, outcome);
+      // A chunk can extend beyond its request, into the table or segment of another day.
+      if (failures.length > 0 && isAffected(failures, parseChunkKey(outcome.chunk)))
+        for (const [key] of outcome.lines) affected.add(key);
+    };
+    if (this.#repeated) this.#outcomes.forEach(visit);
+    else await forEachOutcome(this.#deps, visit);
+    const interrupted = this.#findInterrupted(failures, affected);
     for (const key of interrupted) this.#blocked.add(key);
     if (this.#repeated) return await this.#finishRepeated(this.#repeated);
-    const sums = sumByRequest(outcomes);
     const processedMs = clock.nowMs();
     const finished: FinishedRequest[] = [];
     for (const request of this.#requests) {
@@ -236,24 +244,21 @@ export class DeleteRun {
       finished.push({ request, receipt });
     }
     if (this.#blocked.size === 0) await clearProgress(store);
-    else await this.#carryOverBlocked(outcomes, interrupted);
+    else await this.#carryOverBlocked(interrupted);
     return finished;
   }
 
   /** Returns the keys of the requests that a failure may have kept from some of their lines. */
-  #findInterrupted(failures: readonly TableFailure[], outcomes: readonly ChunkOutcome[]): string[] {
-    const isAffected = (data: Parameters<typeof affects>[1] | undefined) =>
-      failures.some((failure) => data === undefined || affects(failure, data));
-    // A chunk can extend beyond its request, into the table or segment of another day.
-    const throughChunks = new Set(
-      outcomes
-        .filter(({ chunk }) => isAffected(parseChunkKey(chunk)))
-        .flatMap(({ lines }) => lines.map(([key]) => key)),
-    );
+  #findInterrupted(
+    failures: readonly TableFailure[],
+    throughChunks: ReadonlySet<string>,
+  ): string[] {
     return this.#requests.flatMap((request) => {
       const { tenant, startMs: fromMs, endMs: throughMs } = request;
       const key = requestKey(request);
-      return throughChunks.has(key) || isAffected({ tenant, fromMs, throughMs }) ? [key] : [];
+      return throughChunks.has(key) || isAffected(failures, { tenant, fromMs, throughMs })
+        ? [key]
+        : [];
     });
   }
 
@@ -271,15 +276,13 @@ export class DeleteRun {
   /**
    * Keeps the progress of blocked requests for their receipts, and opens the batch to new requests.
    */
-  async #carryOverBlocked(
-    outcomes: readonly ChunkOutcome[],
-    interrupted: readonly string[],
-  ): Promise<void> {
+  async #carryOverBlocked(interrupted: readonly string[]): Promise<void> {
     const { store, clock, random } = this.#deps;
     const old = await listKeys(store, DELETE_PROGRESS_PREFIX);
-    const kept = outcomes.flatMap((outcome) => {
+    const kept: ChunkOutcome[] = [];
+    await forEachOutcome(this.#deps, (outcome) => {
       const lines = outcome.lines.filter(([id]) => this.#blocked.has(id));
-      return lines.length === 0 ? [] : [{ ...outcome, lines }];
+      if (lines.length > 0) kept.push({ ...outcome, lines });
     });
     const newKey = createTimestampedKey(DELETE_PROGRESS_PREFIX, clock.nowMs(), random);
     if (kept.length > 0) await store.put(newKey, encodeProgress(kept));
@@ -288,16 +291,6 @@ export class DeleteRun {
       DELETE_BATCH_KEY,
       encodeVersionedJson({ requests: [...this.#blocked], isDone: true, interrupted }),
     );
-  }
-
-  /** Returns the latest outcome of each chunk. */
-  async #loadOutcomes(): Promise<ChunkOutcome[]> {
-    const outcomes = new Map<string, ChunkOutcome>();
-    for (const key of await listKeys(this.#deps.store, DELETE_PROGRESS_PREFIX)) {
-      for (const outcome of await readProgress(this.#deps, key))
-        outcomes.set(outcome.chunk, outcome);
-    }
-    return [...outcomes.values()];
   }
 }
 
@@ -332,17 +325,20 @@ interface RequestTotals {
 
 const ZERO_TOTALS: RequestTotals = { lines: 0, removed: 0, rewritten: 0 };
 
-function sumByRequest(outcomes: readonly ChunkOutcome[]): Map<string, RequestTotals> {
-  const sums = new Map<string, RequestTotals>();
-  for (const { outcome, lines } of outcomes) {
-    for (const [id, count] of lines) {
-      const sum = sums.get(id) ?? { ...ZERO_TOTALS };
-      sum.lines += count;
-      sum[outcome]++;
-      sums.set(id, sum);
-    }
+function isAffected(
+  failures: readonly TableFailure[],
+  data: Parameters<typeof affects>[1] | undefined,
+): boolean {
+  return failures.some((failure) => data === undefined || affects(failure, data));
+}
+
+function addToTotals(sums: Map<string, RequestTotals>, { outcome, lines }: ChunkOutcome): void {
+  for (const [id, count] of lines) {
+    const sum = sums.get(id) ?? { ...ZERO_TOTALS };
+    sum.lines += count;
+    sum[outcome]++;
+    sums.set(id, sum);
   }
-  return sums;
 }
 
 /**

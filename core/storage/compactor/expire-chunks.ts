@@ -9,10 +9,12 @@
  */
 
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
+import { Pacer } from "../../lib/concurrency/pacer.ts";
+import type { Scratch } from "../../lib/spill/scratch.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
-import { getIndexVersion, type Schema } from "../../model/schema.ts";
+import type { Schema } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { msToNs } from "../../model/time.ts";
 import type { DeleteFilter } from "../deletes/filter.ts";
@@ -22,10 +24,11 @@ import { rewriteChunk } from "../repair/rewrite-chunk.ts";
 import type { ChunkStore } from "../store/chunks/chunk-store.ts";
 import type { StoredChunk } from "../store/sink.ts";
 import type { IndexReader } from "../tsdb/reader.ts";
+import type { StoredSeries } from "../tsdb/series-cursor.ts";
 import type { Table } from "../tsdb/table.ts";
-import { IndexWriter } from "../tsdb/writer.ts";
 import type { DeleteRun } from "./delete-run.ts";
-import { compressIndexFile, type IndexDeps, removeIndex, uploadIndex } from "./index-io.ts";
+import { IndexEdits } from "./index-edits.ts";
+import { type IndexDeps, removeIndex, uploadIndex } from "./index-io.ts";
 import {
   CREATED,
   MAX_MARKS_PER_FILE,
@@ -66,6 +69,7 @@ interface TenantTable {
   /** The files behind `reader`, which will be replaced. */
   readonly tenantFiles: readonly string[];
   readonly reader: IndexReader;
+  readonly scratch: Scratch;
 }
 
 /**
@@ -88,10 +92,11 @@ const CONCURRENT_UPLOADS = 8;
  */
 export async function expireTenant(job: TenantTable, deps: ExpireDeps): Promise<ExpireResult> {
   const rewriter = new TenantIndexRewriter(job, deps);
-  for (const series of job.reader.wholeSeries()) {
+  const pacer = new Pacer(deps.clock, deps.signal, "background");
+  for (const series of job.reader.storedSeries()) {
     deps.signal?.throwIfAborted();
     deps.checkTime?.();
-    const wait = rewriter.processSeries(series.labels, series.fingerprint, series.chunks);
+    const wait = rewriter.processSeries(series) ?? pacer.step();
     // Few series have chunks to read, and the others need no await.
     if (wait !== undefined) await wait;
   }
@@ -102,33 +107,31 @@ class TenantIndexRewriter {
   readonly #job: TenantTable;
   readonly #deps: ExpireDeps;
   readonly #filter: DeleteFilter | undefined;
-  readonly #writer: IndexWriter;
+  readonly #edits: IndexEdits;
   #dropped = 0;
   #chunksSeen = 0;
   #oldestMs = Infinity;
   #changed = false;
+  #isEmpty = true;
   /** The marks and new chunks buffered since the last flush. */
   #marks: Mark[] = [];
   #pendingChunks: StoredChunk[] = [];
   #pendingBytes = 0;
 
   constructor(job: TenantTable, deps: ExpireDeps) {
-    const { tenant, reader, table } = job;
+    const { tenant, reader, scratch } = job;
     this.#job = job;
     this.#deps = deps;
     this.#filter = deps.deletes?.getFilter(tenant, reader.fromMs, reader.throughMs);
-    this.#writer = new IndexWriter({ version: getIndexVersion(table.period) });
+    this.#edits = new IndexEdits(reader, scratch);
   }
 
   /**
    * Keeps, drops or rewrites each chunk of a series. Returns a promise only if chunks must be read
    * or marks written.
    */
-  processSeries(
-    labels: Labels,
-    fingerprint: bigint,
-    chunks: readonly ChunkRef[],
-  ): Promise<void> | undefined {
+  processSeries(series: StoredSeries): Promise<void> | undefined {
+    const { labels, fingerprint, chunks } = series;
     const { table, cutoffs, size } = this.#job;
     const reason = { kind: "expired", labels, size } as const;
     this.#chunksSeen += chunks.length;
@@ -147,8 +150,8 @@ class TenantIndexRewriter {
         rewrites.push(() => this.#withoutOtherDays(reason, fingerprint, ref, cutoffMs));
       else kept.push(ref);
     }
-    if (rewrites.length > 0) return this.#rewrite(labels, fingerprint, kept, rewrites);
-    this.#keep(labels, fingerprint, kept);
+    if (rewrites.length > 0) return this.#rewrite(series, kept, rewrites);
+    this.#keep(series, kept);
     return this.#marks.length >= MAX_MARKS_PER_FILE ? this.#flush() : undefined;
   }
 
@@ -160,16 +163,12 @@ class TenantIndexRewriter {
       throw new Corrupt(`index of ${tenant} in ${table.name} has no chunks`);
     const oldestMs = this.#oldestMs;
     if (!this.#changed) return { action: "none", dropped: 0, oldestMs };
-    const isEmpty = this.#writer.seriesCount === 0;
+    const isEmpty = this.#isEmpty;
     if (!dryRun) {
       await this.#flush();
       if (!isEmpty) {
-        const { schema, codecs } = this.#deps;
-        const compressed = await compressIndexFile(
-          this.#writer.finish(),
-          { table, schema, tenant },
-          codecs,
-        );
+        const { schema } = this.#deps;
+        const compressed = await this.#edits.apply({ table, schema, tenant }, this.#deps);
         await uploadIndex({ table, tenant, existingKeys: tenantFiles, compressed }, this.#deps);
       }
       await removeIndex({ table, tenant, keys: tenantFiles }, this.#deps);
@@ -178,8 +177,7 @@ class TenantIndexRewriter {
   }
 
   async #rewrite(
-    labels: Labels,
-    fingerprint: bigint,
+    series: StoredSeries,
     kept: ChunkRef[],
     rewrites: readonly (() => Promise<ChunkRef | undefined>)[],
   ): Promise<void> {
@@ -192,7 +190,7 @@ class TenantIndexRewriter {
       )
         await this.#flush();
     }
-    this.#keep(labels, fingerprint, kept);
+    this.#keep(series, kept);
   }
 
   /** Returns the reference that replaces `ref` in the index, or undefined to drop it. */
@@ -296,9 +294,12 @@ class TenantIndexRewriter {
     return ref;
   }
 
-  #keep(labels: Labels, fingerprint: bigint, kept: readonly ChunkRef[]): void {
+  #keep(series: StoredSeries, kept: readonly ChunkRef[]): void {
+    const { reference, labels, fingerprint, chunks } = series;
+    const isSame = kept.length === chunks.length && kept.every((ref, i) => ref === chunks[i]);
+    if (!isSame && !this.#deps.dryRun) this.#edits.add({ reference, removed: chunks, added: kept });
     if (kept.length === 0) return;
-    this.#writer.add(labels, fingerprint, kept);
+    this.#isEmpty = false;
     const { tenant, table, unconfirmed } = this.#job;
     const unconfirmedCutoffMs = unconfirmed?.cutoffs.forStream(labels) ?? -Infinity;
     for (const ref of kept) {

@@ -1,23 +1,24 @@
 /** Lists, downloads, compresses, uploads and deletes the index files of a table. */
 
 import { release } from "../../lib/bytes/release.ts";
-import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
-import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
-import { Unavailable } from "../../model/errors.ts";
+import { ByteWindow, type ReadableBytes } from "../../lib/spill/byte-window.ts";
+import type { Scratch } from "../../lib/spill/scratch.ts";
+import { assert, Unavailable } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import { getIndexVersion, isBolt } from "../../model/schema.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { Logger } from "../../ports/logger.ts";
-import type { ObjectStore } from "../../ports/object-store.ts";
+import { type ObjectBytes, type ObjectStore, readPieces } from "../../ports/object-store.ts";
 import type { BoltTable } from "../boltdb/write-index.ts";
+import { writeBoltIndex } from "../boltdb/write-index.ts";
 import {
   annotateIndexError,
   encodeStoredIndex,
   fetchStoredIndex,
 } from "../store/index/stored-index.ts";
-import type { MergedTenant } from "../tsdb/merged-tenant.ts";
+import { MAX_INDEX_SIZE } from "../tsdb/layout.ts";
 import { IndexReader } from "../tsdb/reader.ts";
 import {
   boltCompactedName,
@@ -28,7 +29,7 @@ import {
   type Table,
   tablePrefix,
 } from "../tsdb/table.ts";
-import { type WrittenIndex, writeIndex } from "../tsdb/write-merged.ts";
+import type { WrittenIndex } from "../tsdb/write-merged.ts";
 
 /** The keys of the index files of a table. */
 export interface TableFiles {
@@ -39,7 +40,7 @@ export interface TableFiles {
 }
 
 import { IndexMerge } from "./merge-index.ts";
-import { type MemoryDeps, reserveForTask, withTaskMemory } from "./task-memory.ts";
+import { isShortOfMemory, type MemoryDeps, reserveForTask, withScratch } from "./task-memory.ts";
 
 export interface IndexDeps extends MemoryDeps {
   /** The store of the index, which may differ from that of the chunks. */
@@ -53,82 +54,106 @@ export interface IndexDeps extends MemoryDeps {
 
 const CONCURRENT_DELETES = 16;
 
-/**
- * The memory that each use of an index file takes, as a multiple of its uncompressed size. A merge
- * holds the series in arrays and its output. A rewrite holds an object for each series and chunk.
- */
-export const MEMORY_FACTORS = { read: 1, merge: 3, rewrite: 6 };
-
-/** What an index file is fetched for, and the task that is charged for it. */
-interface IndexUse {
-  readonly purpose: keyof typeof MEMORY_FACTORS;
-  readonly memory: MemoryReservation;
-}
+/** A file stays in memory up to this many buffers, or the second number if memory is short. */
+const RESIDENT_BUFFERS = 4;
+const RESIDENT_BUFFERS_IF_SHORT = 1 / 8;
+const MIN_RANGE_BYTES = 16 << 10;
 
 /**
- * Returns the decompressed file, which the caller must release. Throws Corrupt, or Unavailable if
- * the file has been deleted or does not fit in memory.
+ * Returns the decompressed file, which lasts as long as `scratch`. Throws Corrupt, or Unavailable if
+ * the file has been deleted or fits neither in memory nor on the disk.
  */
 export async function fetchIndexBytes(
   key: string,
-  use: IndexUse,
+  scratch: Scratch,
   deps: IndexDeps,
-): Promise<Uint8Array> {
+): Promise<ReadableBytes> {
   const { store: objects, codecs, prefix, signal } = deps;
   signal?.throwIfAborted();
   const tenant = parseIndexKey(prefix, key)?.tenant;
   let reservedSize = 0;
   const reserveForSize = async (fileSize: number) => {
     const addedSize = Math.max(0, fileSize - reservedSize);
-    await reserveForTask(
-      use.memory,
-      MEMORY_FACTORS[use.purpose] * addedSize,
-      `index file ${key}`,
-      deps,
-    );
+    await reserveForTask(scratch.memory, addedSize, `index file ${key}`, deps);
     reservedSize += addedSize;
   };
+  const spill = scratch.disk && {
+    get maxBytes() {
+      const buffers = isShortOfMemory(deps) ? RESIDENT_BUFFERS_IF_SHORT : RESIDENT_BUFFERS;
+      return buffers * scratch.bufferBytes;
+    },
+    createBuffer: () => scratch.createBuffer(0),
+  };
+  const rangeBytes = spill && Math.max(scratch.bufferBytes, MIN_RANGE_BYTES);
+  const download = scratch.memory.child();
+  const onFetched = (bytes: number) => download.forceReserve(bytes);
   try {
     const found = await fetchStoredIndex(
       { key, tenant },
-      { objects, codecs, signal, beforeDecompress: reserveForSize },
+      { objects, codecs, signal, spill, onFetched, rangeBytes, beforeDecompress: reserveForSize },
     );
     if (found === undefined)
       throw new Unavailable(`index file ${key} was removed after it was listed`);
     const { bytes, stored } = found;
+    const isInMemory = bytes instanceof Uint8Array;
     // An uncompressed file shares its buffer with the result, so it must not be released.
-    if (bytes.buffer !== stored.buffer) release(stored);
+    if (!isInMemory || bytes.buffer !== stored.buffer) release(stored);
+    download.close();
+    if (!isInMemory) return bytes;
     // The size of some files, such as converted BoltDB files, is known only now.
-    await reserveForSize(bytes.length);
-    return bytes;
+    if (spill === undefined || bytes.length <= Math.max(reservedSize, spill.maxBytes)) {
+      await reserveForSize(bytes.length);
+      return bytes;
+    }
+    const buffer = spill.createBuffer();
+    for (const piece of new ByteWindow(bytes).pieces()) buffer.append(piece);
+    return buffer;
   } catch (error) {
+    download.close();
     throw annotateIndexError(key, error);
   }
+}
+
+/** Fetches an index file for `add`, which must copy what it needs. Errors name the file. */
+export function consumeIndexBytes<T>(
+  key: string,
+  deps: IndexDeps,
+  add: (bytes: ReadableBytes) => Promise<T>,
+): Promise<T> {
+  return withScratch(deps, async (scratch) => {
+    const bytes = await fetchIndexBytes(key, scratch, deps);
+    const result = await add(bytes).catch((error) => {
+      throw annotateIndexError(key, error);
+    });
+    if (bytes instanceof Uint8Array) release(bytes);
+    return result;
+  });
 }
 
 /** Fetches and opens an index file, verifying every section that a reader uses. */
 export async function fetchIndex(
   key: string,
-  use: IndexUse,
+  scratch: Scratch,
   deps: IndexDeps,
 ): Promise<IndexReader> {
-  const bytes = await fetchIndexBytes(key, use, deps);
-  return withFileContext(key, () => {
+  const bytes = await fetchIndexBytes(key, scratch, deps);
+  try {
     const reader = IndexReader.open(bytes);
     reader.verify();
+    if (!(bytes instanceof Uint8Array)) scratch.memory.forceReserve(reader.heldBytes);
     return reader;
-  });
+  } catch (error) {
+    throw annotateIndexError(key, error);
+  }
 }
 
-/** Fetches an index file and holds its memory while `read` runs. */
+/** Fetches an index file and holds it while `read` runs. */
 export function withIndex<T>(
   key: string,
   deps: IndexDeps,
   read: (reader: IndexReader) => T | Promise<T>,
 ): Promise<T> {
-  return withTaskMemory(deps, async (memory) =>
-    read(await fetchIndex(key, { purpose: "read", memory }, deps)),
-  );
+  return withScratch(deps, async (scratch) => read(await fetchIndex(key, scratch, deps)));
 }
 
 /** Merges a tenant's files into one reader. Returns undefined if the tenant has no series. */
@@ -139,33 +164,31 @@ export async function readTenantIndex(
     readonly multiTenantFiles: readonly string[];
     readonly tenantFiles: readonly string[];
   },
-  use: IndexUse,
+  scratch: Scratch,
   deps: IndexDeps,
 ): Promise<IndexReader | undefined> {
   const { table, tenant, multiTenantFiles, tenantFiles } = sources;
   // Fast path: compacted already.
   if (multiTenantFiles.length === 0 && tenantFiles.length === 1)
-    return await fetchIndex(tenantFiles[0]!, use, deps);
-  const merge = new IndexMerge();
-  for (const key of multiTenantFiles) {
-    const bytes = await fetchIndexBytes(key, use, deps);
-    withFileContext(key, () => merge.addMultiTenant(bytes));
-  }
-  for (const key of tenantFiles) {
-    const bytes = await fetchIndexBytes(key, use, deps);
-    withFileContext(key, () => merge.addSingleTenant(bytes, tenant));
-  }
-  const merged = merge.tenants.get(tenant);
-  if (merged === undefined || merged.seriesCount === 0) return undefined;
-  const file = new ByteWriter(64 * 1024);
-  await writeIndex(merged, getIndexVersion(table.period), (piece) => file.raw(piece));
-  return IndexReader.open(file.view());
+    return await fetchIndex(tenantFiles[0]!, scratch, deps);
+  const merge = new IndexMerge(scratch, deps);
+  for (const key of multiTenantFiles)
+    await consumeIndexBytes(key, deps, (bytes) => merge.addMultiTenant(bytes, tenant));
+  for (const key of tenantFiles)
+    await consumeIndexBytes(key, deps, (bytes) => merge.addSingleTenant(bytes, tenant));
+  const { file, series } = await merge.write(tenant, getWrittenVersion(table));
+  return series === 0 ? undefined : IndexReader.open(file.contents);
+}
+
+/** Returns the TSDB version in which a table's files are written. BoltDB is read as version 2. */
+export function getWrittenVersion({ period }: Table): 2 | 3 {
+  return isBolt(period) ? 2 : getIndexVersion(period);
 }
 
 /** A compressed index file and the values that make up its name. */
 export interface CompressedIndex {
   /** The compressed bytes to upload. */
-  readonly stored: Uint8Array;
+  readonly stored: ObjectBytes;
   readonly bounds: {
     readonly fromMs: number;
     readonly throughMs: number;
@@ -174,23 +197,34 @@ export interface CompressedIndex {
 }
 
 /**
- * Serializes and compresses a tenant's merged series. The output is a single gzip member, because
- * some readers stop after the first.
+ * Compresses a written file and closes it. The output lasts as long as `scratch`. It is a single gzip
+ * member, because some readers stop after the first.
  */
-export async function compressMergedIndex(
-  merged: MergedTenant,
+export async function compressWrittenIndex(
+  { file, series }: WrittenIndex,
   target: BoltTable,
-  codecs: Codecs,
-): Promise<CompressedIndex & { readonly written: WrittenIndex }> {
-  const { period } = target.table;
-  if (isBolt(period)) {
-    const file = new ByteWriter(64 * 1024);
-    const written = await writeIndex(merged, getIndexVersion(period), (piece) => file.raw(piece));
-    return { ...(await compressIndexFile(file.view(), target, codecs)), written };
+  { codecs, scratch }: { readonly codecs: Codecs; readonly scratch: Scratch },
+): Promise<CompressedIndex> {
+  if (file.length > MAX_INDEX_SIZE) {
+    throw new Unavailable(
+      `the index would have ${file.length} bytes, and at most ${MAX_INDEX_SIZE} can be read; use fewer streams, or divide them among tenants`,
+    );
   }
+  // Opening the new file also validates it.
+  const reader = IndexReader.open(file.contents);
+  assert(reader.seriesCount() === series, "a new index file does not list all its series");
+  const { fromMs, throughMs, checksum } = reader;
   const gzip = codecs.gzip();
-  const written = await writeIndex(merged, getIndexVersion(period), (piece) => gzip.write(piece));
-  return { stored: await gzip.finish(), bounds: written, written };
+  const output = scratch.createBuffer();
+  const write = async (piece: Uint8Array) => {
+    await gzip.write(piece);
+    if (gzip.drain !== undefined) output.append(gzip.drain());
+  };
+  if (isBolt(target.table.period)) await writeBoltIndex(reader, target, write);
+  else for (const piece of new ByteWindow(file.contents).pieces()) await write(piece);
+  file.close();
+  for (const piece of readPieces(await gzip.finish())) output.append(piece);
+  return { stored: output.contents, bounds: { fromMs, throughMs, checksum } };
 }
 
 /** Compresses an index file that is entirely in memory. */
@@ -236,15 +270,6 @@ export async function removeIndex(
     count: keys.length,
   });
   await mapConcurrent(keys, CONCURRENT_DELETES, (key) => store.delete(key));
-}
-
-/** Runs `read` and adds the file's key to any Corrupt error. */
-export function withFileContext<T>(key: string, read: () => T): T {
-  try {
-    return read();
-  } catch (error) {
-    throw annotateIndexError(key, error);
-  }
 }
 
 /**

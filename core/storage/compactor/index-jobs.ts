@@ -11,7 +11,7 @@ import {
   encodeVersionedJson,
   type JsonRecord,
 } from "../../lib/bytes/versioned-json.ts";
-import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
+import type { Scratch } from "../../lib/spill/scratch.ts";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
 import type { Schema } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
@@ -26,7 +26,7 @@ import type { TableFailure } from "./failure.ts";
 import type { IndexDeps } from "./index-io.ts";
 import { fetchIndex, listTable } from "./index-io.ts";
 import { isStoreFull, SpareSpace } from "./spare-space.ts";
-import { withTaskMemory } from "./task-memory.ts";
+import { withScratch } from "./task-memory.ts";
 
 export interface ChunkJobOptions extends IndexDeps {
   readonly schema: Schema;
@@ -57,9 +57,8 @@ export interface TenantIndex {
   readonly tenant: Tenant;
   readonly key: string;
   readonly reader: IndexReader;
-  readonly sizeBytes: number;
   /** Holds the file while the job runs. */
-  readonly memory: MemoryReservation;
+  readonly scratch: Scratch;
   /** What the job noted for this tenant and table the last time. */
   readonly notes: readonly number[];
   /** The job must take the space of each new chunk from here. */
@@ -164,11 +163,10 @@ async function visitTable(
     const space = await SpareSpace.measure(options.measureDisk, "chunks");
     isOutOfSpace = space.isExhausted;
     if (isOutOfSpace) break;
-    const outcome = await withTaskMemory(options, async (memory) => {
-      const reader = await fetchIndex(key, { purpose: "read", memory }, options);
+    const outcome = await withScratch(options, async (scratch) => {
+      const reader = await fetchIndex(key, scratch, options);
       const notes = record.notes.get(tenant) ?? [];
-      const sizeBytes = memory.usedBytes;
-      return await job.visit({ table, tenant, key, reader, sizeBytes, memory, notes, space });
+      return await job.visit({ table, tenant, key, reader, scratch, notes, space });
     }).catch((error) => {
       if (isStoreFull(error)) throw error;
       return job.fail(error);

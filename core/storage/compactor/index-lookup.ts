@@ -7,7 +7,7 @@ import type { Tenant } from "../../model/tenant.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkName } from "../chunk/keys.ts";
 import type { ChunkLocation } from "../store/sink.ts";
-import type { SeriesRefs } from "../tsdb/reader.ts";
+import type { SeriesCursor } from "../tsdb/series-cursor.ts";
 import { tableDays, tableNumber, tenantMatcher, withoutTenant } from "../tsdb/table.ts";
 import { type IndexDeps, listTable, withIndex } from "./index-io.ts";
 import { formatChunkName } from "./marks.ts";
@@ -130,9 +130,9 @@ export class IndexView {
     const table = { fromMs: number * tableMs, throughMs: (number + 1) * tableMs - 1 };
     try {
       await withIndex(key, deps, (reader) => {
-        if (tenant !== undefined) return this.#addSeries(tenant, reader.wholeSeries(), table, file);
+        if (tenant !== undefined) return this.#addSeries(tenant, reader.walk(), table, file);
         for (const owner of tenants)
-          this.#addSeries(owner, reader.wholeSeries([tenantMatcher(owner)]), table, file);
+          this.#addSeries(owner, reader.walk([tenantMatcher(owner)]), table, file);
       });
     } catch (error) {
       if (!(error instanceof Corrupt || error instanceof Unavailable)) throw error;
@@ -142,7 +142,7 @@ export class IndexView {
 
   #addSeries(
     tenant: Tenant,
-    allSeries: Iterable<SeriesRefs>,
+    allSeries: Iterable<SeriesCursor>,
     table: TimeRange,
     { key, isRead }: IndexFile,
   ): void {
@@ -150,8 +150,8 @@ export class IndexView {
       const { fingerprint } = series;
       const stream = this.#streams.get(formatStreamKey({ tenant, fingerprint }));
       if (stream === undefined) continue;
-      const labels = withoutTenant(series.labels);
-      for (const { fromMs, throughMs, checksum } of series.chunks) {
+      const labels = withoutTenant(series.labels());
+      for (const { fromMs, throughMs, checksum } of series.chunks()) {
         const chunk = { tenant, fingerprint, fromMs, throughMs, checksum, labels, tables: [table] };
         if (!overlaps(chunk, stream)) continue;
         if (!isRead) {

@@ -18,6 +18,7 @@ import type {
   Folders,
   GetOptions,
   ListOptions,
+  ObjectBytes,
   ObjectInfo,
   ObjectStore,
   PutOptions,
@@ -181,7 +182,7 @@ class GuardedStore implements ObjectStore {
     return this.#store.get(key, options);
   }
 
-  async put(key: string, bytes: Uint8Array, options?: PutOptions): Promise<boolean> {
+  async put(key: string, bytes: ObjectBytes, options?: PutOptions): Promise<boolean> {
     this.#check();
     return this.#store.put(key, bytes, options);
   }

@@ -8,6 +8,7 @@ import { test } from "node:test";
 import { Unavailable } from "../../model/errors.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import type { Codecs } from "../../ports/codecs.ts";
+import { readWhole } from "../../ports/object-store.ts";
 import { Random } from "../../sim/random.ts";
 import { planChunkMerges } from "./merge-chunks.ts";
 import type { PassOptions } from "./pass.ts";
@@ -196,7 +197,8 @@ test("a merged chunk that fails verification does not replace the originals", as
   );
   // Now the store drops the first byte of each chunk.
   const put = env.objects.put.bind(env.objects);
-  env.objects.put = (key, bytes) => put(key, key.startsWith("t/") ? bytes.slice(1) : bytes);
+  env.objects.put = (key, bytes) =>
+    put(key, key.startsWith("t/") ? readWhole(bytes).slice(1) : bytes);
   assert.match(
     String((await runChunkMerge(createPassOptions(env)))?.failures[0]?.error),
     /does not read back/,

@@ -12,7 +12,7 @@ import { Corrupt } from "../../model/errors.ts";
 import type { Meter } from "../../ports/meter.ts";
 import { isObjectRefused } from "../objstore/failure.ts";
 import type { ChunkLocation } from "../store/sink.ts";
-import type { SeriesRefs } from "../tsdb/reader.ts";
+import type { StoredSeries } from "../tsdb/series-cursor.ts";
 import { ChunkReplacement } from "./chunk-replacement.ts";
 import type { TableFailure } from "./failure.ts";
 import { type ChunkJobOptions, runIndexJob, type TenantIndex } from "./index-jobs.ts";
@@ -102,7 +102,7 @@ class TenantChunkMerger {
     const { signal, dryRun, chunkMerge } = this.#options;
     const { reader, space } = this.#index;
     const maxGroupBytes = limitToShare(MAX_GROUP_BYTES, DECODED_MEMORY_SHARE, this.#options);
-    const visit = async (series: SeriesRefs) => {
+    const visit = async (series: StoredSeries) => {
       const groups = planChunkMerges(
         series.chunks,
         this.#index.table,
@@ -126,7 +126,7 @@ class TenantChunkMerger {
         });
       }
     };
-    await forEachConcurrent(reader.wholeSeries(), visit, {
+    await forEachConcurrent(reader.storedSeries(), visit, {
       concurrency: CONCURRENT_STREAMS,
       maxBytes: Math.min(MAX_DECODED_BYTES, maxGroupBytes),
       sizeOf: ({ chunks }) => totalDecodedBytes(chunks),
@@ -140,7 +140,7 @@ class TenantChunkMerger {
   }
 
   /** Replaces the chunks with merged ones, if that reduces their number or removes duplicates. */
-  async #mergeGroup(series: SeriesRefs, group: readonly ChunkRef[]): Promise<void> {
+  async #mergeGroup(series: StoredSeries, group: readonly ChunkRef[]): Promise<void> {
     const { chunkMerge, codecs } = this.#options;
     const { tenant, space } = this.#index;
     const { fingerprint } = series;

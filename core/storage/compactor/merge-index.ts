@@ -1,19 +1,20 @@
 /**
- * Merges the index files of a table into one file per tenant. An input holds either one tenant's
- * series, or those of all tenants with the tenant as a label. Files are added one at a time and can
- * then be released.
- *
- * The tenant ID becomes part of the object key. Series whose tenant is invalid in a key are
- * collected separately, so that they do not block other tenants.
+ * Merges index files into one for each tenant, in bounded memory. An added file is no longer
+ * needed, and series in several files keep the chunks of all.
  */
-
+import { Pacer } from "../../lib/concurrency/pacer.ts";
+import type { ReadableBytes } from "../../lib/spill/byte-window.ts";
+import type { Scratch } from "../../lib/spill/scratch.ts";
 import { Corrupt } from "../../model/errors.ts";
+import { getOrInsert } from "../../model/maps.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
+import type { Clock } from "../../ports/clock.ts";
 import type { IndexVersion } from "../tsdb/layout.ts";
-import { MergedTenant } from "../tsdb/merged-tenant.ts";
-import { walkFile } from "../tsdb/series-walk.ts";
+import { type Pause, SeriesSorter, type SortedSeries } from "../tsdb/series-sorter.ts";
+import { type RawSeries, walkFile } from "../tsdb/series-walk.ts";
+import type { SymbolTable } from "../tsdb/symbols.ts";
 import { TENANT_LABEL } from "../tsdb/table.ts";
-import { SymbolInterner } from "./symbol-interner.ts";
+import { type WrittenIndex, writeIndex } from "../tsdb/write-merged.ts";
 
 /** The number of series and chunk references in an added file. */
 export interface AddedFile {
@@ -22,100 +23,116 @@ export interface AddedFile {
   readonly chunks: number;
 }
 
-/** Accumulates the series of the added files in memory, grouped by tenant. */
+/** The group of the series whose tenant is not a valid folder name. They keep their tenant label. */
+const INVALID_TENANTS = 2 ** 30;
+const ITEMS_PER_PAUSE = 256;
+
 export class IndexMerge {
-  readonly #tenants = new Map<Tenant, MergedTenant>();
-  readonly #symbols = new SymbolInterner();
-
-  /** The series whose tenant is not a valid folder name. They keep their tenant label. */
-  readonly invalidTenantSeries = new MergedTenant(this.#symbols.texts);
+  readonly #scratch: Scratch;
+  readonly #pause: Pause;
+  readonly #sorter: SeriesSorter;
+  readonly #groups = new Map<Tenant, number>();
   readonly #invalidTenants = new Set<string>();
+  #sorted: SortedSeries | undefined;
+  /** A failed write may have lost sorted series, so every later write fails with it. */
+  #lastWrite: Promise<unknown> = Promise.resolve();
 
-  /**
-   * Adds a multi-tenant file. Throws Corrupt if a series has no tenant, because it would be lost.
-   */
-  addMultiTenant(bytes: Uint8Array): void {
-    const tenantLabelId = this.#symbols.intern(TENANT_LABEL);
-    const tenantsBySymbol = new Map<number, MergedTenant>();
-    this.#add(bytes, (labelIds, labelCount) => {
-      const tenantLabelIndex = indexOfName(labelIds, labelCount, tenantLabelId);
-      if (tenantLabelIndex < 0) throw new Corrupt("a series of a common file has no tenant");
-      const symbolId = labelIds[2 * tenantLabelIndex + 1]!;
-      let tenant = tenantsBySymbol.get(symbolId);
-      if (tenant === undefined)
-        tenantsBySymbol.set(symbolId, (tenant = this.#tenantForSymbol(symbolId)));
-      if (tenant === this.invalidTenantSeries) return { tenant, labelCount };
-      // Removes the tenant label.
-      labelIds.copyWithin(2 * tenantLabelIndex, 2 * tenantLabelIndex + 2, 2 * labelCount);
-      return { tenant, labelCount: labelCount - 1 };
-    });
+  constructor(scratch: Scratch, deps: { readonly clock: Clock; readonly signal?: AbortSignal }) {
+    const pacer = new Pacer(deps.clock, deps.signal, "background");
+    this.#scratch = scratch;
+    this.#pause = () => pacer.step();
+    this.#sorter = new SeriesSorter(scratch);
   }
 
-  /** Adds a file of one tenant. */
-  addSingleTenant(bytes: Uint8Array, name: Tenant): AddedFile {
-    const tenant = this.#getOrCreateTenant(name);
-    return this.#add(bytes, (_, labelCount) => ({ tenant, labelCount }));
+  /** The tenants of the added files, in the order in which they must be written. */
+  get tenants(): readonly Tenant[] {
+    return [...this.#groups.keys()];
   }
 
   get invalidTenants(): readonly string[] {
     return [...this.#invalidTenants];
   }
 
-  get tenants(): ReadonlyMap<Tenant, MergedTenant> {
-    return this.#tenants;
+  /**
+   * Adds a multi-tenant file, or only one tenant's series in it. Throws Corrupt if a series has no
+   * tenant, because it would be lost.
+   */
+  async addMultiTenant(bytes: ReadableBytes, onlyTenant?: Tenant): Promise<void> {
+    await this.#add(bytes, (series, symbols) => {
+      const { labelSymbols, labelCount } = series;
+      let index = 0;
+      while (index < 2 * labelCount && symbols.text(labelSymbols[index]!) !== TENANT_LABEL)
+        index += 2;
+      if (index === 2 * labelCount) throw new Corrupt("a series of a common file has no tenant");
+      const name = symbols.text(labelSymbols[index + 1]!);
+      if (onlyTenant !== undefined && name !== onlyTenant) return undefined;
+      const group = this.#groups.get(name as Tenant) ?? this.#addGroup(name);
+      if (group === INVALID_TENANTS) return group;
+      // Removes the tenant label.
+      labelSymbols.copyWithin(index, index + 2, 2 * series.labelCount--);
+      return group;
+    });
   }
 
-  releaseTenant(tenant: Tenant): void {
-    this.#tenants.delete(tenant);
-  }
-
-  #tenantForSymbol(symbolId: number): MergedTenant {
-    const id = this.#symbols.texts[symbolId]!;
-    const tenant = storedTenant(id);
-    if (tenant !== undefined) return this.#getOrCreateTenant(tenant);
-    this.#invalidTenants.add(id);
-    return this.invalidTenantSeries;
-  }
-
-  #getOrCreateTenant(name: Tenant): MergedTenant {
-    let tenant = this.#tenants.get(name);
-    if (tenant === undefined)
-      this.#tenants.set(name, (tenant = new MergedTenant(this.#symbols.texts)));
-    return tenant;
+  /** Adds a file of one tenant. `edit` may change a series' chunks, or return false to drop it. */
+  addSingleTenant(
+    bytes: ReadableBytes,
+    tenant: Tenant,
+    edit?: (series: RawSeries) => boolean,
+  ): Promise<AddedFile> {
+    const group = this.#getGroup(tenant);
+    return this.#add(bytes, (series) => (edit?.(series) === false ? undefined : group));
   }
 
   /**
-   * Adds every series of a file to the tenant that `resolveTenant` chooses. The callback receives
-   * the series' `labelCount` labels as interned IDs, laid out as `[name, value, name, value, …]`. It may
-   * remove a label in place, and returns the new count.
+   * Writes the files one at a time, in the order of `tenants`. Undefined comes last, and stands for
+   * the invalid tenants. No file can be added afterwards.
    */
-  #add(
-    bytes: Uint8Array,
-    resolveTenant: (
-      labelIds: Uint32Array,
-      labelCount: number,
-    ) => { tenant: MergedTenant; labelCount: number },
-  ): AddedFile {
-    const { version, symbols, forEachSeries } = walkFile(bytes);
-    const toSymbolId = this.#symbols.read(symbols, version);
-    let labelIds = new Uint32Array(64);
-    let series = 0;
-    let chunks = 0;
-    forEachSeries((raw) => {
-      if (labelIds.length < raw.labelSymbols.length)
-        labelIds = new Uint32Array(raw.labelSymbols.length);
-      for (let index = 0; index < 2 * raw.labelCount; index++)
-        labelIds[index] = toSymbolId(raw.labelSymbols[index]!);
-      const { tenant, labelCount } = resolveTenant(labelIds, raw.labelCount);
-      tenant.add(raw, labelIds, labelCount);
-      chunks += raw.chunkCount;
-      series++;
+  write(tenant: Tenant | undefined, version: 2 | 3): Promise<WrittenIndex> {
+    const group = tenant === undefined ? INVALID_TENANTS : this.#getGroup(tenant);
+    const options = { version, scratch: this.#scratch, pause: this.#pause };
+    const written = this.#lastWrite.then(async () => {
+      this.#sorted ??= await this.#sorter.finish(this.#pause);
+      return await writeIndex(this.#sorted, group, options);
     });
-    return { version, series, chunks };
+    this.#lastWrite = written;
+    return written;
   }
-}
 
-function indexOfName(labelIds: Uint32Array, labelCount: number, name: number): number {
-  for (let pair = 0; pair < labelCount; pair++) if (labelIds[2 * pair] === name) return pair;
-  return -1;
+  #addGroup(name: string): number {
+    const tenant = storedTenant(name);
+    if (tenant !== undefined) return this.#getGroup(tenant);
+    this.#invalidTenants.add(name);
+    return INVALID_TENANTS;
+  }
+
+  #getGroup(tenant: Tenant): number {
+    return getOrInsert(this.#groups, tenant, () => this.#groups.size);
+  }
+
+  /** Adds each series of a file to the group that `chooseGroup` returns, if any. */
+  async #add(
+    bytes: ReadableBytes,
+    chooseGroup: (series: RawSeries, symbols: SymbolTable) => number | undefined,
+  ): Promise<AddedFile> {
+    const { version, symbols, series: allSeries } = walkFile(bytes);
+    // Symbols are read in order, because the file may be on disk.
+    const ids = new Uint32Array(symbols.count);
+    for (let index = 0; index < ids.length; index++) {
+      ids[index] = this.#sorter.intern(symbols.textAt(index));
+      if (index % ITEMS_PER_PAUSE === 0) await this.#pause();
+    }
+    const added = { version, series: 0, chunks: 0 };
+    for (const series of allSeries) {
+      added.chunks += series.chunkCount;
+      if (++added.series % ITEMS_PER_PAUSE === 0) await this.#pause();
+      const group = chooseGroup(series, symbols);
+      if (group === undefined) continue;
+      const { labelSymbols, labelCount } = series;
+      for (let index = 0; index < 2 * labelCount; index++)
+        labelSymbols[index] = ids[symbols.indexOf(labelSymbols[index]!)]!;
+      this.#sorter.add(group, series);
+    }
+    return added;
+  }
 }

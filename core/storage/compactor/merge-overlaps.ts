@@ -17,7 +17,7 @@ import { getOrInsert } from "../../model/maps.ts";
 import { msToNs } from "../../model/time.ts";
 import { openObject } from "../chunk/object.ts";
 import { isObjectRefused } from "../objstore/failure.ts";
-import type { SeriesRefs } from "../tsdb/reader.ts";
+import type { StoredSeries } from "../tsdb/series-cursor.ts";
 import { type Absorbed, absorbChunk, type OpenedChunk } from "./absorb-chunk.ts";
 import { ChunkReplacement } from "./chunk-replacement.ts";
 import { type JobOutcome, runIndexJob, type TenantIndex } from "./index-jobs.ts";
@@ -87,10 +87,12 @@ async function mergeInIndex(
     isInterrupted: false,
   };
   async function* planStreams() {
-    for (const series of index.reader.wholeSeries()) {
+    for (const cursor of index.reader.walk()) {
       if (run.isInterrupted) return;
-      const plan = planOverlaps(series.chunks, index.table, schema);
-      if (plan !== undefined) yield { series, plan, bytes: estimateMemoryBytes(series.chunks) };
+      const chunks = cursor.chunks();
+      const plan = planOverlaps(chunks, index.table, schema);
+      if (plan !== undefined)
+        yield { series: { ...cursor.read(), chunks }, plan, bytes: estimateMemoryBytes(chunks) };
       await run.pacer.step();
     }
   }
@@ -130,7 +132,7 @@ function estimateMemoryBytes(refs: readonly ChunkRef[]): number {
 
 /** Visits the surplus chunks of one stream in time order. */
 class StreamMerger {
-  readonly #series: SeriesRefs;
+  readonly #series: StoredSeries;
   readonly #run: IndexRun;
   readonly #reserve: () => Promise<void>;
   /** The chunks that stay, and that the remaining surplus ones may overlap. */
@@ -140,7 +142,7 @@ class StreamMerger {
   readonly #opened = new Map<ChunkRef, Promise<OpenedChunk | undefined>>();
   readonly #isStored = new Map<ChunkRef, Promise<boolean>>();
 
-  constructor(series: SeriesRefs, run: IndexRun, reserve: () => Promise<void>) {
+  constructor(series: StoredSeries, run: IndexRun, reserve: () => Promise<void>) {
     this.#series = series;
     this.#run = run;
     this.#reserve = reserve;

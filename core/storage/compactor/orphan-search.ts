@@ -3,7 +3,7 @@
  * for deletion. The search reads the index and the marks, and compares a listing with them.
  */
 
-import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
+import type { Scratch } from "../../lib/spill/scratch.ts";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
 import { groupBy } from "../../model/maps.ts";
 import { DAY_MS, type Schema } from "../../model/schema.ts";
@@ -42,10 +42,10 @@ export interface Orphan extends ChunkName {
 /** Yields the orphans for which this store has an index table. */
 export async function* findOrphans(
   options: OrphanSearchOptions,
-  memory: MemoryReservation,
+  scratch: Scratch,
 ): AsyncGenerator<Orphan> {
   const { objects, signal, deleteRun, progress } = options;
-  const references = await ChunkReferences.read(options, memory);
+  const references = await ChunkReferences.read(options, scratch);
   const listOptions = {
     ...(signal && { signal }),
     ...(progress?.startAfter && { startAfter: progress.startAfter }),
@@ -82,30 +82,23 @@ class ChunkReferences {
   /** The time spent reading index files. */
   readMs = 0;
   readonly #options: OrphanSearchOptions;
-  readonly #memory: MemoryReservation;
+  readonly #scratch: Scratch;
   /** In both maps, undefined stands for the multi-tenant files. */
   readonly #files: ReadonlyMap<string | undefined, readonly IndexFile[]>;
   readonly #chunks = new Map<string | undefined, ChunkSet>();
   readonly #unreadable: TableFailure[] = [];
 
-  private constructor(
-    files: readonly IndexFile[],
-    options: OrphanSearchOptions,
-    memory: MemoryReservation,
-  ) {
+  private constructor(files: readonly IndexFile[], options: OrphanSearchOptions, scratch: Scratch) {
     this.#files = groupBy(files, ({ tenant }) => tenant);
     this.#options = options;
-    this.#memory = memory;
+    this.#scratch = scratch;
   }
 
-  static async read(
-    options: OrphanSearchOptions,
-    memory: MemoryReservation,
-  ): Promise<ChunkReferences> {
+  static async read(options: OrphanSearchOptions, scratch: Scratch): Promise<ChunkReferences> {
     const days = options.deleteRun && spannedDays(options.deleteRun.ranges);
     const files: IndexFile[] = [];
     for await (const file of indexFiles(options, days)) files.push(file);
-    const references = new ChunkReferences(files, options, memory);
+    const references = new ChunkReferences(files, options, scratch);
     await addMarkedChunks(await references.#readFiles(undefined), options);
     return references;
   }
@@ -123,12 +116,11 @@ class ChunkReferences {
   async #readFiles(owner: string | undefined): Promise<ChunkSet> {
     const { clock, onSkipped } = this.#options;
     const startMs = clock.ticksMs();
-    const referenced = new ChunkSet(this.#memory, this.#options);
+    const referenced = new ChunkSet(this.#scratch);
     for (const { key, number, tenant, deps } of this.#files.get(owner) ?? []) {
       try {
-        await withIndex(key, deps, async (reader) => {
-          for (const { fingerprint, chunks } of reader.wholeSeries())
-            await referenced.addAll(chunks.map(({ checksum }) => ({ fingerprint, checksum })));
+        await withIndex(key, deps, (reader) => {
+          for (const cursor of reader.walk()) referenced.add(cursor.fingerprint, cursor.chunks());
         });
       } catch (error) {
         if (!(error instanceof Corrupt || error instanceof Unavailable)) throw error;
@@ -154,7 +146,7 @@ async function addMarkedChunks(
     const bytes = await objects.get(key);
     if (bytes === undefined) continue;
     try {
-      await referenced.addAll(decodeMarks(bytes));
+      for (const mark of decodeMarks(bytes)) referenced.add(mark.fingerprint, [mark]);
     } catch (error) {
       // The sweep never deletes the chunks of a corrupt mark file, so deletes must treat them as
       // orphans. Any other search fails, or it would bring removed chunks back.

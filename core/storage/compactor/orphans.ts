@@ -24,7 +24,7 @@ import { ScanProgress } from "./orphan-scan-progress.ts";
 import { findOrphans, type Orphan } from "./orphan-search.ts";
 import { recoverMarkedChunks } from "./restore-chunks.ts";
 import type { RetentionSettings } from "./retention.ts";
-import { withTaskMemory } from "./task-memory.ts";
+import { withScratch } from "./task-memory.ts";
 
 export interface OrphanOptions extends OrphanIndexingOptions {
   readonly retention: RetentionSettings;
@@ -88,8 +88,8 @@ async function scanAndRecover(
   const { logger } = options;
   let count = 0;
   let foreignCount = 0;
-  await withTaskMemory(options, async (memory) => {
-    for await (const batch of filterIntoBatches(findOrphans(options, memory), shouldRecover)) {
+  await withScratch(options, async (scratch) => {
+    for await (const batch of filterIntoBatches(findOrphans(options, scratch), shouldRecover)) {
       const folder = await findForeignIndex(options);
       if (folder !== undefined) {
         logger.log("warn", "unindexed chunks are left alone: the bucket has another index", {

@@ -12,7 +12,7 @@ import { encodeObject } from "../chunk/object.ts";
 import { recompressChunk } from "../chunk/recompress.ts";
 import { isObjectRefused } from "../objstore/failure.ts";
 import type { ChunkLocation } from "../store/sink.ts";
-import type { SeriesRefs } from "../tsdb/reader.ts";
+import type { StoredSeries } from "../tsdb/series-cursor.ts";
 import type { Table } from "../tsdb/table.ts";
 import { ChunkReplacement } from "./chunk-replacement.ts";
 import type { TableFailure } from "./failure.ts";
@@ -98,7 +98,7 @@ class RecompressRun {
     const { signal } = this.#options;
     const replacement = new ChunkReplacement(index, this.#options);
     let isComplete = true;
-    const visit = async (series: SeriesRefs) => {
+    const visit = async (series: StoredSeries) => {
       const { fingerprint } = series;
       for (const ref of series.chunks) {
         if (this.#isOutOfTime() || space.isExhausted) isComplete = false;
@@ -113,7 +113,7 @@ class RecompressRun {
       sizeOf: () => 0,
       signal,
     };
-    await forEachConcurrent(reader.wholeSeries(), visit, concurrencyLimits);
+    await forEachConcurrent(reader.storedSeries(), visit, concurrencyLimits);
     const key = await replacement.commit();
     return isComplete ? key : undefined;
   }

@@ -11,8 +11,12 @@ import type { Tenant } from "../../model/tenant.ts";
 import type { Table } from "../tsdb/table.ts";
 import { formatChunkName } from "./marks.ts";
 
-/** Streams beyond this limit count only towards their tenant and day. */
-const MAX_STREAMS = 100_000;
+/**
+ * Beyond this size, the smaller half of the streams is forgotten. They still count towards their
+ * tenant and day.
+ */
+const MAX_STREAMS_BYTES = 16 << 20;
+const STREAM_BYTES = 160;
 
 export interface Amount {
   chunks: number;
@@ -54,6 +58,7 @@ export class RemovalStats {
    */
   readonly #multiTableChunks = new Map<string, number>();
   #tableFromMs = Infinity;
+  #streamsBytes = 0;
 
   /** Counts a whole chunk, or some of its lines with a proportional share of its size. */
   add(affected: AffectedStream, ref: ChunkRef, removedLines?: number): void {
@@ -72,11 +77,20 @@ export class RemovalStats {
     addAmount(getOrInsert(this.#days, day, zeroAmount), amount);
     const stream = printLabels(labels);
     const key = `${tenant} ${stream}`;
-    if (this.#streams.size >= MAX_STREAMS && !this.#streams.has(key)) return;
+    if (!this.#streams.has(key)) this.#streamsBytes += measureStream(key);
     addAmount(
       getOrInsert(this.#streams, key, () => ({ tenant, stream, ...zeroAmount() })),
       amount,
     );
+    if (this.#streamsBytes > MAX_STREAMS_BYTES) this.#forgetSmallStreams();
+  }
+
+  #forgetSmallStreams(): void {
+    const bySize = [...this.#streams].sort(([, a], [, b]) => b.bytes - a.bytes);
+    for (const [key] of bySize.slice(bySize.length >> 1)) {
+      this.#streams.delete(key);
+      this.#streamsBytes -= measureStream(key);
+    }
   }
 
   /** Returns whether the chunk was already counted for a newer table. */
@@ -109,6 +123,10 @@ export class RemovalStats {
       days: byKey(this.#days).map(([day, amount]) => ({ day, ...amount })),
     };
   }
+}
+
+function measureStream(key: string): number {
+  return STREAM_BYTES + 2 * key.length;
 }
 
 function zeroAmount(): Amount {

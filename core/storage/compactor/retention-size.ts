@@ -4,7 +4,7 @@
  * chunk sizes.
  */
 
-import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
+import type { Scratch } from "../../lib/spill/scratch.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -14,7 +14,7 @@ import { parseListing, partitionDay } from "../store/segments/keys.ts";
 import { ChunkSet } from "./chunk-set.ts";
 import { MARKS_PREFIX, STATE_PREFIX } from "./keys.ts";
 import { decodeMarks } from "./marks.ts";
-import { type MemoryDeps, withTaskMemory } from "./task-memory.ts";
+import { type MemoryDeps, withScratch } from "./task-memory.ts";
 
 export interface SizeCutoffDeps extends MemoryDeps {
   readonly store: ObjectStore;
@@ -27,7 +27,7 @@ export interface SizeCutoffDeps extends MemoryDeps {
  */
 export async function computeSizeCutoff(sizeBytes: number, deps: SizeCutoffDeps): Promise<number> {
   if (sizeBytes <= 0) return -Infinity;
-  const { days, total } = await withTaskMemory(deps, (memory) => measureBytesByDay(memory, deps));
+  const { days, total } = await withScratch(deps, (scratch) => measureBytesByDay(scratch, deps));
   if (total <= sizeBytes) return -Infinity;
   const today = Math.floor(deps.clock.nowMs() / DAY_MS);
   let remainingBytes = total;
@@ -52,10 +52,10 @@ export async function computeSizeCutoff(sizeBytes: number, deps: SizeCutoffDeps)
  * Marked chunks and their marks are excluded.
  */
 async function measureBytesByDay(
-  memory: MemoryReservation,
+  scratch: Scratch,
   deps: SizeCutoffDeps,
 ): Promise<{ days: Map<number, number>; total: number }> {
-  const marked = await readMarkedChunks(memory, deps);
+  const marked = await readMarkedChunks(scratch, deps);
   const days = new Map<number, number>();
   let total = 0;
   for await (const { key, size } of deps.store.list("")) {
@@ -76,17 +76,14 @@ function findIndexDay(key: string): number | undefined {
   return digits === undefined ? undefined : Number(digits);
 }
 
-async function readMarkedChunks(
-  memory: MemoryReservation,
-  deps: SizeCutoffDeps,
-): Promise<ChunkSet> {
+async function readMarkedChunks(scratch: Scratch, deps: SizeCutoffDeps): Promise<ChunkSet> {
   const { store, logger } = deps;
-  const marked = new ChunkSet(memory, deps);
+  const marked = new ChunkSet(scratch);
   for await (const { key } of store.list(MARKS_PREFIX)) {
     const bytes = await store.get(key);
     if (bytes === undefined) continue;
     try {
-      await marked.addAll(decodeMarks(bytes));
+      for (const mark of decodeMarks(bytes)) marked.add(mark.fingerprint, [mark]);
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
       logger.log("error", "marks are damaged", { key, err: error.message });

@@ -10,7 +10,7 @@
  * Until then, the extra data that it would remove is only counted.
  */
 
-import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
+import type { Scratch } from "../../lib/spill/scratch.ts";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
@@ -35,7 +35,7 @@ import { Marker, type SizeCutoff } from "./marks.ts";
 import type { RemovalStats } from "./removal-stats.ts";
 import { planRetention, type RetentionPlanDeps } from "./retention-policy.ts";
 import { computeSizeCutoff } from "./retention-size.ts";
-import { withTaskMemory } from "./task-memory.ts";
+import { withScratch } from "./task-memory.ts";
 
 export interface RetentionSettings {
   /** Whether the retention periods in the tenant limits are enforced. */
@@ -258,8 +258,8 @@ class TableVisit {
       checkTime();
       if (this.#mayHaveRemovals(tenant, files)) {
         const work = () =>
-          withTaskMemory(this.#options, (memory) =>
-            this.#processTenant(tenant, files, memory, checkTime),
+          withScratch(this.#options, (scratch) =>
+            this.#processTenant(tenant, files, scratch, checkTime),
           );
         await this.#recorder.attempt(this.#table, work, tenant);
       } else {
@@ -296,7 +296,7 @@ class TableVisit {
   async #processTenant(
     tenant: Tenant,
     files: TableFiles,
-    memory: MemoryReservation,
+    scratch: Scratch,
     checkTime: () => void,
   ): Promise<void> {
     const { clock } = this.#options;
@@ -306,7 +306,7 @@ class TableVisit {
     const tenantFiles = files.tenantFiles.get(tenant) ?? [];
     const reader = await readTenantIndex(
       { table, tenant, multiTenantFiles: files.multiTenantFiles, tenantFiles },
-      { purpose: "rewrite", memory },
+      scratch,
       this.#options,
     );
     if (reader === undefined) return;
@@ -317,6 +317,7 @@ class TableVisit {
       tenant,
       tenantFiles,
       reader,
+      scratch,
       cutoffs: cutoffs(tenant),
       size: this.#cutoffs.size,
       ...(unconfirmedCutoffs && {

@@ -5,18 +5,17 @@
  */
 
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
-import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
-import { Pacer } from "../../lib/concurrency/pacer.ts";
+import type { Scratch } from "../../lib/spill/scratch.ts";
 import { DAY_MS, type Schema } from "../../model/schema.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import { type Logger, NOOP_LOGGER } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
-import type { SourceChunk } from "../store/segments/build.ts";
 import { listSegments } from "../store/segments/files.ts";
 import { partitionDay, SEGMENTS_PREFIX, type SegmentFile } from "../store/segments/keys.ts";
 import {
   emptyCounts,
+  type IndexedStream,
   type ReconcilePolicy,
   reconcile,
   type SegmentCounts,
@@ -35,7 +34,7 @@ import type { TableFailure } from "./failure.ts";
 import { fetchIndex, listTable, type TableFiles } from "./index-io.ts";
 import { useSharedListing } from "./shared-listing.ts";
 import { isStoreFull, SpareSpace } from "./spare-space.ts";
-import { type MemoryDeps, reserveForTask, withTaskMemory } from "./task-memory.ts";
+import { type MemoryDeps, withScratch } from "./task-memory.ts";
 
 export interface MaintenanceOptions extends MemoryDeps {
   /** At least one location, ordered from the oldest schema period. */
@@ -99,8 +98,6 @@ interface SettledDay {
 }
 
 const CONCURRENT_REQUESTS = 8;
-/** The memory that `reconcile` keeps for a chunk each time that it iterates over the index. */
-const BYTES_PER_CHUNK = 200;
 
 /** Runs segment maintenance, and remembers between runs which days need no more work. */
 export class SegmentMaintenance {
@@ -150,8 +147,8 @@ export class SegmentMaintenance {
       for (const [done, day] of days.entries()) {
         options.onTable?.(done, days.length, "indexed");
         try {
-          const counts = await withTaskMemory(options, (memory) =>
-            this.#reconcileDay(number, day, memory, run),
+          const counts = await withScratch(options, (scratch) =>
+            this.#reconcileDay(number, day, scratch, run),
           );
           addCounts(run.report, counts);
         } catch (error) {
@@ -194,7 +191,7 @@ export class SegmentMaintenance {
   async #reconcileDay(
     locationNumber: number,
     day: Day,
-    memory: MemoryReservation,
+    scratch: Scratch,
     run: Run,
   ): Promise<SegmentCounts> {
     const { options, policy } = run;
@@ -210,7 +207,7 @@ export class SegmentMaintenance {
     const multiTenantFiles = await openFiles(
       day,
       (table) => table.multiTenantFiles,
-      memory,
+      scratch,
       options,
     );
     const tenants = new Set([
@@ -224,7 +221,7 @@ export class SegmentMaintenance {
     const relist = async () => {
       if (omitted !== undefined) return omitted;
       omitted = await listOmittedFiles(day, indexLocation, options);
-      const readers = await openFiles(omitted, (table) => table.multiTenantFiles, memory, options);
+      const readers = await openFiles(omitted, (table) => table.multiTenantFiles, scratch, options);
       multiTenantFiles.push(...readers);
       return omitted;
     };
@@ -232,8 +229,8 @@ export class SegmentMaintenance {
     for (const name of tenants) {
       const tenant = storedTenant(name);
       if (tenant === undefined || policy.tenants?.has(tenant) === false) continue;
-      const result = await withTaskMemory(options, (tenantMemory) =>
-        reconcileTenant(tenant, openedDay, tenantMemory, run),
+      const result = await withScratch(options, (tenantScratch) =>
+        reconcileTenant(tenant, openedDay, tenantScratch, run),
       ).catch((error) => recordFailure(run, day, error, tenant));
       if (result !== undefined) addCounts(counts, result.counts);
       isSettled &&= result?.isSettled === true;
@@ -269,17 +266,12 @@ interface OpenedDay {
 }
 
 /** Brings the segments of one tenant and day in line with the index. */
-async function reconcileTenant(
-  tenant: Tenant,
-  openedDay: OpenedDay,
-  memory: MemoryReservation,
-  run: Run,
-) {
+async function reconcileTenant(tenant: Tenant, openedDay: OpenedDay, scratch: Scratch, run: Run) {
   const { day, indexLocation, multiTenantFiles, relist } = openedDay;
   const { options, policy } = run;
   const partition = { tenant, day: day.number };
   const openTenantFiles = (listing: Day) =>
-    openFiles(listing, (table) => table.tenantFiles.get(tenant) ?? [], memory, options);
+    openFiles(listing, (table) => table.tenantFiles.get(tenant) ?? [], scratch, options);
   const tenantFiles = await openTenantFiles(day);
   const invalidate = () => {
     for (const { segments } of options.locations) segments?.invalidate(partition);
@@ -303,8 +295,8 @@ async function reconcileTenant(
       // After the deadline, continue as a dry run so that the report still counts the chunks that
       // lack a segment.
       dryRun: run.isOutOfTime || options.dryRun || policy.dryRun,
-      indexedChunks: () =>
-        indexedChunks(partition, { multiTenantFiles, tenantFiles }, memory, options),
+      scratch,
+      indexedStreams: () => indexedStreams(partition, { multiTenantFiles, tenantFiles }),
       relistIndex,
       buildMemory: indexLocation.segmentWriter?.buildMemory,
       pending: indexLocation.segmentWriter?.pending(partition) ?? new Set(),
@@ -425,42 +417,32 @@ function daysInTable(table: ListedTable, { schema }: MaintenanceOptions): number
 function openFiles(
   day: Day,
   keys: (table: TableFiles) => readonly string[],
-  memory: MemoryReservation,
+  scratch: Scratch,
   options: MaintenanceOptions,
 ): Promise<IndexReader[]> {
   const files = day.tables.flatMap((table) =>
     keys(table).map((key) => ({ key, indexLocation: table.indexLocation })),
   );
   return mapConcurrent(files, CONCURRENT_REQUESTS, ({ key, indexLocation }) =>
-    fetchIndex(key, { purpose: "read", memory }, { ...options, ...indexLocation }),
+    fetchIndex(key, scratch, { ...options, ...indexLocation }),
   );
 }
 
-async function* indexedChunks(
+function* indexedStreams(
   { tenant, day }: { readonly tenant: Tenant; readonly day: number },
   {
     multiTenantFiles,
     tenantFiles,
   }: Record<"multiTenantFiles" | "tenantFiles", readonly IndexReader[]>,
-  memory: MemoryReservation,
-  options: MaintenanceOptions,
-): AsyncGenerator<SourceChunk> {
-  const pacer = new Pacer(options.clock, options.signal, "background");
+): Generator<IndexedStream> {
+  const window = { fromMs: day * DAY_MS, throughMs: (day + 1) * DAY_MS };
   for (const reader of [...tenantFiles, ...multiTenantFiles]) {
-    const matchers = tenantFiles.includes(reader) ? [] : [tenantMatcher(tenant)];
-    for (const series of reader.series(matchers, day * DAY_MS, (day + 1) * DAY_MS)) {
-      await reserveForTask(
-        memory,
-        BYTES_PER_CHUNK * series.chunks.length,
-        "the list of a day's chunks",
-        options,
-      );
-      const labels = withoutTenant(series.labels);
-      for (const ref of series.chunks) {
-        const chunk = { tenant, fingerprint: series.fingerprint, ref, labels };
-        if (partitionDay(ref) === day) yield chunk;
-      }
-      await pacer.step();
+    for (const cursor of reader.walk(tenantFiles.includes(reader) ? [] : [tenantMatcher(tenant)])) {
+      yield {
+        fingerprint: cursor.fingerprint,
+        chunks: cursor.chunks(window).filter((ref) => partitionDay(ref) === day),
+        readLabels: () => withoutTenant(cursor.labels()),
+      };
     }
   }
 }

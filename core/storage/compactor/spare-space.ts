@@ -46,7 +46,7 @@ export class SpareSpace {
   }
 
   /** Returns whether the objects fit. After one refusal, nothing else does. */
-  take(objects: readonly Uint8Array[]): boolean {
+  take(objects: readonly { readonly length: number }[]): boolean {
     for (const { length } of objects) this.#bytes -= length + OBJECT_OVERHEAD_BYTES;
     return !this.isExhausted;
   }

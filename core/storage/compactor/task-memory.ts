@@ -1,20 +1,25 @@
 /**
  * Keeps the compactor within its part of a server's memory budget. Each task reserves the memory
  * that it uses. Work that can be divided, such as merging chunks, sizes its batches with
- * `limitToShare`. CLI commands have no budget, so they are not limited.
+ * `limitToShare`, and work on an index spills to the local disk. CLI commands have no budget.
  */
+
 import {
   type MemoryHolder,
   type MemoryReservation,
   unlimitedMemory,
 } from "../../lib/concurrency/memory-budget.ts";
+import { Scratch } from "../../lib/spill/scratch.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
+import type { ScratchDisk } from "../../ports/scratch-disk.ts";
 
 export interface MemoryDeps {
   readonly clock: Clock;
   /** The compactor's part of a server's memory budget. */
   readonly memory?: MemoryHolder;
+  /** Takes what does not fit in memory. Without it, an index must fit. */
+  readonly scratchDisk?: ScratchDisk | undefined;
 }
 
 /** A reservation of this size waits, up to `MAX_WAIT_MS`, for the other holders to make room. */
@@ -46,6 +51,35 @@ export function withTaskMemory<T>(
   task: (memory: MemoryReservation) => Promise<T>,
 ): Promise<T> {
   return createTaskMemory(deps).use(task);
+}
+
+/** Work on an index fills about six buffers at a time. */
+const BUFFER_MEMORY_SHARE = 1 / 16;
+/** Larger sorts block the event loop for too long, and are no faster. */
+const MAX_BUFFER_BYTES = 32 << 20;
+const COMMAND_BUFFER_BYTES = 8 << 20;
+
+/** Runs a task that may spill, and then releases its memory and its disk space. */
+export async function withScratch<T>(
+  deps: MemoryDeps,
+  task: (scratch: Scratch) => Promise<T>,
+): Promise<T> {
+  const maxBytes = deps.memory === undefined ? COMMAND_BUFFER_BYTES : MAX_BUFFER_BYTES;
+  const scratch = new Scratch({
+    disk: deps.scratchDisk,
+    memory: createTaskMemory(deps),
+    bufferBytes: limitToShare(maxBytes, BUFFER_MEMORY_SHARE, deps),
+  });
+  try {
+    return await task(scratch);
+  } finally {
+    scratch.close();
+  }
+}
+
+/** Whether the compactor uses half of its memory, so that work should take on no more input. */
+export function isShortOfMemory({ memory }: MemoryDeps): boolean {
+  return memory !== undefined && memory.usedBytes > memory.maxBytes / 2;
 }
 
 /**

@@ -7,6 +7,7 @@ import { Buffer } from "node:buffer";
 import { toBase64, toHex } from "../../lib/bytes/binary-text.ts";
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { md5 } from "../../lib/bytes/digest.ts";
+import { type ObjectBytes, readPieces } from "../../ports/object-store.ts";
 import type { Payload, ReadObject, WriteResult } from "./driver.ts";
 import { CHECKSUM_MISMATCH, NO_RESPONSE, RemoteFailure } from "./failure.ts";
 
@@ -15,9 +16,11 @@ export const CRC_METADATA_KEY = "lokits-crc32c";
 
 const MD5_HEX = /^[0-9a-f]{32}$/;
 
-export function crcBase64(bytes: Uint8Array): string {
+export function crcBase64(bytes: ObjectBytes): string {
+  let checksum = 0;
+  for (const piece of readPieces(bytes)) checksum = crc32c(piece, 0, piece.length, checksum);
   const out = new Uint8Array(4);
-  new DataView(out.buffer).setUint32(0, crc32c(bytes));
+  new DataView(out.buffer).setUint32(0, checksum);
   return toBase64(out);
 }
 

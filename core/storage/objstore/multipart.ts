@@ -3,7 +3,9 @@
  * individual retries, and completes the upload, which makes the object visible. A failed upload is
  * aborted.
  */
+
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
+import type { ObjectBytes } from "../../ports/object-store.ts";
 import type {
   Attempt,
   DriverWriteOptions,
@@ -43,7 +45,7 @@ const MAX_UPLOAD_ATTEMPTS = 5;
 export async function uploadMultipart(
   deps: MultipartDeps,
   location: ObjectLocation,
-  bytes: Uint8Array,
+  bytes: ObjectBytes,
   options: DriverWriteOptions,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
@@ -59,7 +61,7 @@ export async function uploadMultipart(
 async function putOnce(
   deps: MultipartDeps,
   location: ObjectLocation,
-  bytes: Uint8Array,
+  bytes: ObjectBytes,
   { ifAbsent, metadata }: DriverWriteOptions,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
@@ -87,7 +89,7 @@ async function putOnce(
 async function sendParts(
   { driver, retrier, integrity }: MultipartDeps,
   upload: UploadLocation,
-  bytes: Uint8Array,
+  bytes: ObjectBytes,
   signal: AbortSignal | undefined,
 ): Promise<string[]> {
   const partSize = Math.max(

@@ -15,6 +15,7 @@ import type {
   Folders,
   GetOptions,
   ListOptions,
+  ObjectBytes,
   ObjectInfo,
   ObjectStore,
   PutOptions,
@@ -102,7 +103,7 @@ export class RemoteStore implements ObjectStore {
     }
   }
 
-  async put(key: string, bytes: Uint8Array, options: PutOptions = {}): Promise<boolean> {
+  async put(key: string, bytes: ObjectBytes, options: PutOptions = {}): Promise<boolean> {
     options.signal?.throwIfAborted();
     const location = this.#locate(key);
     try {

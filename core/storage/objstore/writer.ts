@@ -11,7 +11,7 @@
  */
 import { toHex } from "../../lib/bytes/binary-text.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
-import type { PutOptions } from "../../ports/object-store.ts";
+import { type ObjectBytes, type PutOptions, readWhole } from "../../ports/object-store.ts";
 import { isUnsupportedHeader, type ProviderCapabilities } from "./capabilities.ts";
 import type { Attempt, ObjectLocation, StoreDriver } from "./driver.ts";
 import { isAbsent, isPreconditionFailed, NO_RESPONSE, RemoteFailure } from "./failure.ts";
@@ -36,7 +36,7 @@ export interface ObjectWriterDeps {
 
 interface Write {
   readonly location: ObjectLocation;
-  readonly bytes: Uint8Array;
+  readonly bytes: ObjectBytes;
   /** A random ID, stored as metadata, by which a writer recognizes its own object. */
   readonly id: string;
   readonly signal: AbortSignal | undefined;
@@ -55,7 +55,7 @@ export class ObjectWriter {
   }
 
   /** Returns false if `ifAbsent` is set and the key exists. Throws RemoteFailure. */
-  async put(location: ObjectLocation, bytes: Uint8Array, options: PutOptions): Promise<boolean> {
+  async put(location: ObjectLocation, bytes: ObjectBytes, options: PutOptions): Promise<boolean> {
     const { capabilities, random, clock } = this.#deps;
     const write = { location, bytes, id: toHex(random.bytes(16)), signal: options.signal };
     if (!options.ifAbsent) return await this.#send({ ...write, ifAbsent: undefined });
@@ -100,7 +100,7 @@ export class ObjectWriter {
     if (capabilities.conditionalWrites !== undefined) return capabilities.conditionalWrites;
     // Do not repeat a multipart upload for this; the next small object runs the test.
     if (write.bytes.length > PART_SIZE) return true;
-    const payload = createPayload(write.bytes);
+    const payload = createPayload(readWhole(write.bytes));
     const metadata = { [CRC_METADATA_KEY]: payload.crc32c, [WRITE_ID]: write.id };
     const repeatPut = (attempt: Attempt) =>
       capabilities.withChecksum((checksum) =>
@@ -186,7 +186,7 @@ export class ObjectWriter {
     isOwnWrite: (attempt: Attempt) => Promise<boolean>,
   ): Promise<boolean> {
     const { driver, retrier, integrity, capabilities } = this.#deps;
-    const payload = createPayload(bytes);
+    const payload = createPayload(readWhole(bytes));
     // Store a CRC, so that readers can verify the object without an MD5 ETag or a service checksum.
     const metadata = {
       [CRC_METADATA_KEY]: payload.crc32c,

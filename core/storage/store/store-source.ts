@@ -74,13 +74,16 @@ export class StoreSource implements LogSource {
   async streams(select: Select, hints?: ReadHints): Promise<StreamSpans[]> {
     const { limits, meter, clock, segments } = this.#options;
     const samples: Sample[] = [];
-    const all = await this.#findSeries(select, samples, hints);
+    const { wants, pass } = select;
+    let skippedChunks = 0;
+    const onOtherPasses = (chunks: number) => void (skippedChunks += chunks);
+    const filter = { ...(wants && { wants }), ...(pass && { pass }), onOtherPasses };
+    const all = await this.#findSeries({ ...select, filter }, samples, hints);
     const { maxChunksPerQuery } = limits.forTenant(select.tenant);
     // Statistics and errors must not reveal the streams that a label policy hides.
-    const { wants, pass } = select;
     const wanted = wants ? all.filter(({ stream }) => wants(stream)) : all;
     // The limit is on the chunks of all passes.
-    const count = countChunks(wanted);
+    const count = countChunks(wanted) + skippedChunks;
     meter.observe("loki_chunk_store_chunks_per_query", count);
     if (maxChunksPerQuery > 0 && count > maxChunksPerQuery) {
       throw new LimitExceeded(
@@ -145,7 +148,7 @@ export class StoreSource implements LogSource {
 
   /** Adds a chunk of each index file to `samples`, if it may be looked up in the segments. */
   #findSeries(
-    select: Select,
+    select: SeriesSelect,
     samples: Sample[],
     { groupFilter, locatesChunks, allowsRuns }: ReadHints = {},
   ): Promise<IndexedSeries[]> {

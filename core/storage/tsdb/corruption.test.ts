@@ -3,6 +3,7 @@
  * file must throw Corrupt or leave all results unchanged. Also tests reading format version 1, for
  * which there is no writer.
  */
+
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,7 +12,9 @@ import { fromHex } from "../../lib/bytes/binary-text.ts";
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { compileMatcher } from "../../lib/labels/matcher.ts";
+import type { ReadableBytes } from "../../lib/spill/byte-window.ts";
 import { Corrupt } from "../../model/errors.ts";
+import { toScratchBuffer } from "../../sim/scratch-disk.ts";
 import { LIST_ALIGN, MAGIC, POSTINGS_KEYS, SERIES_ALIGN } from "./layout.ts";
 import { IndexReader } from "./reader.ts";
 import { pad, writeSection } from "./section.ts";
@@ -50,6 +53,24 @@ test("a flipped bit either throws Corrupt or leaves all results unchanged", () =
       }
       assert.deepEqual(actual, expected, `${name}, bit ${bit}`);
     }
+  }
+});
+
+test("a file on disk gives the same results as in memory, and is Corrupt in the same cases", () => {
+  const attempt = (bytes: ReadableBytes) => {
+    try {
+      return queryReader(IndexReader.open(bytes));
+    } catch (error) {
+      if (!(error instanceof Corrupt)) throw error;
+      return "corrupt";
+    }
+  };
+  for (const bytes of [...Object.values(FILES), buildVersion1File()]) {
+    const variants = [bytes];
+    for (let offset = 0; offset < bytes.length; offset++)
+      variants.push(bytes.subarray(0, offset), bytes.with(offset, bytes[offset]! ^ 0x81));
+    for (const variant of variants)
+      assert.deepEqual(attempt(toScratchBuffer(variant)), attempt(variant));
   }
 });
 

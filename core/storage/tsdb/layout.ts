@@ -41,5 +41,5 @@ export const FINGERPRINT_STEP = 1024;
 export const LABEL_INDEX_KEYS = 1;
 export const POSTINGS_KEYS = 2;
 
-/** Largest index file that we hold in memory, decompressed. */
+/** Largest index file that we read or write, decompressed. */
 export const MAX_INDEX_SIZE = 2 ** 31 - 1;

@@ -5,18 +5,16 @@
  * lists every series.
  */
 import type { ByteCursor } from "../../lib/bytes/cursor.ts";
-import { utf8 } from "../../lib/bytes/text.ts";
+import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
+import { ByteWindow, type ReadableBytes } from "../../lib/spill/byte-window.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { POSTINGS_KEYS } from "./layout.ts";
 import { NO_REFS, type Refs } from "./refs.ts";
-import { readSection } from "./section.ts";
+import { readSection, verifySection } from "./section.ts";
 import { SLICE_BYTES, TextRegion } from "./strings.ts";
 
 /** The smallest table entry: one byte each for the key count, two string lengths and an offset. */
 const MIN_ENTRY_BYTES = 4;
-
-/** The memory per entry: two 32-bit value offsets and a 64-bit list offset. */
-const MEMORY_PER_ENTRY = 16;
 
 /** The entries of one label name: `start` up to, not including, `end`. */
 interface NameEntries {
@@ -28,40 +26,36 @@ interface NameEntries {
 }
 
 export class Postings {
-  readonly #bytes: Uint8Array;
+  readonly #table: ByteWindow;
+  readonly #lists: ByteWindow;
   readonly #texts: TextRegion;
   readonly #tableOffset: number;
   readonly #names = new Map<string, NameEntries>();
   /**
-   * For each entry: the byte range of its value, relative to `#tableOffset`, and the file offset of its
-   * postings list.
+   * For each entry, the offset of its value's length prefix, relative to `#tableOffset`. The file
+   * offset of its postings list follows the value.
    */
-  readonly #valueStarts: Uint32Array;
-  readonly #valueEnds: Uint32Array;
-  readonly #listOffsets: Float64Array;
+  readonly #valueOffsets: Uint32Array;
 
-  /**
-   * `bytes` is the whole index file, and `table` covers the payload of its postings offset table.
-   */
-  constructor(bytes: Uint8Array, table: ByteCursor) {
-    this.#bytes = bytes;
-    this.#tableOffset = table.offset;
-    this.#texts = new TextRegion(bytes, table.offset, table.end);
-    const count = table.u32();
-    if (count * MIN_ENTRY_BYTES > table.remaining) {
-      throw new Corrupt(`${count} postings claimed in ${table.remaining} bytes`);
-    }
-    this.#valueStarts = new Uint32Array(count);
-    this.#valueEnds = new Uint32Array(count);
-    this.#listOffsets = new Float64Array(count);
-    this.#readTable(table, count);
+  /** `bytes` is the whole index file, and `offset` is that of its postings offset table. */
+  constructor(bytes: ReadableBytes, offset: number) {
+    const table = (this.#table = new ByteWindow(bytes));
+    this.#lists = new ByteWindow(bytes);
+    const { start, end } = verifySection(table, offset, "postings table");
+    this.#tableOffset = start;
+    this.#texts = new TextRegion(table, start, end);
+    const count = table.seek(start, 4).u32();
+    if (count * MIN_ENTRY_BYTES > end - table.position)
+      throw new Corrupt(`${count} postings claimed in ${end - table.position} bytes`);
+    this.#valueOffsets = new Uint32Array(count);
+    this.#readTable(count, end);
   }
 
   /** The approximate memory used in addition to the file's bytes. */
   get heldBytes(): number {
     let decodedValues = 0;
     for (const { values } of this.#names.values()) decodedValues += values?.length ?? 0;
-    const arrayBytes = MEMORY_PER_ENTRY * this.#listOffsets.length;
+    const arrayBytes = this.#valueOffsets.byteLength;
     // A decoded value costs a string slice and an 8-byte array slot.
     return arrayBytes + decodedValues * (SLICE_BYTES + 8) + this.#texts.heldBytes;
   }
@@ -75,10 +69,19 @@ export class Postings {
   values(name: string): readonly string[] {
     const entries = this.#names.get(name);
     if (entries === undefined) return [];
-    entries.values ??= Array.from({ length: entries.end - entries.start }, (_, index) =>
+    if (entries.values !== undefined) return entries.values;
+    const values = Array.from({ length: entries.end - entries.start }, (_, index) =>
       this.#valueAt(entries.start + index),
     );
-    return entries.values;
+    if (this.#table.source instanceof Uint8Array) entries.values = values;
+    return values;
+  }
+
+  /** Visits `values(name)`. Those of a file on disk are not all held at once. */
+  forEachValue(name: string, visit: (value: string, index: number) => void): void {
+    if (this.#table.source instanceof Uint8Array) return void this.values(name).forEach(visit);
+    const { start = 0, end = 0 } = this.#names.get(name) ?? {};
+    for (let entry = start; entry < end; entry++) visit(this.#valueAt(entry), entry - start);
   }
 
   valueCount(name: string): number {
@@ -113,75 +116,81 @@ export class Postings {
     return this.list("", "");
   }
 
-  #readTable(table: ByteCursor, count: number): void {
-    // The byte range of the current name. Comparing bytes avoids decoding the name of every entry.
-    let nameStart = 0;
-    let nameEnd = -1;
+  #readTable(count: number, end: number): void {
+    const table = this.#table;
+    // Comparing bytes avoids decoding the name of every entry.
+    let nameBytes = new Uint8Array(0);
     let entries: NameEntries | undefined;
     for (let entry = 0; entry < count; entry++) {
-      const keys = table.uvarint();
+      const keys = table.uvarintAt(table.position);
       if (keys !== POSTINGS_KEYS) throw new Corrupt(`entry ${entry} of postings has ${keys} keys`);
-      const nameSize = table.uvarint();
-      const start = table.offset;
-      table.skip(nameSize);
-      if (
-        entries === undefined ||
-        !sameBytes(this.#bytes, nameStart, nameEnd, start, start + nameSize)
-      ) {
-        const name = this.#texts.text(start, start + nameSize);
+      const nameSize = table.uvarintAt(table.position);
+      const nameEnd = table.position + nameSize;
+      if (nameEnd > end) throw new Corrupt(`entry ${entry} of postings ends after its table`);
+      const cursor = table.seek(table.position, nameSize);
+      if (entries === undefined || compareBytes(cursor, nameSize, nameBytes) !== 0) {
+        nameBytes = Uint8Array.from(cursor.take(nameSize));
+        const name = fromUtf8(nameBytes);
         if (this.#names.has(name)) throw new Corrupt(`postings of ${name} are not contiguous`);
         entries = { name, start: entry, end: entry };
         this.#names.set(name, entries);
-        nameStart = start;
-        nameEnd = start + nameSize;
       }
       entries.end++;
-      const valueSize = table.uvarint();
-      this.#valueStarts[entry] = table.offset - this.#tableOffset;
-      table.skip(valueSize);
-      this.#valueEnds[entry] = table.offset - this.#tableOffset;
-      this.#listOffsets[entry] = table.uvarint();
+      this.#valueOffsets[entry] = nameEnd - this.#tableOffset;
+      this.#readListOffset(entry);
     }
-    if (table.remaining > 0) throw new Corrupt(`${table.remaining} bytes after ${count} postings`);
+    if (table.position !== end)
+      throw new Corrupt(`${count} postings end at ${table.position}, their table at ${end}`);
   }
 
   #valueAt(entry: number): string {
-    return this.#texts.text(
-      this.#tableOffset + this.#valueStarts[entry]!,
-      this.#tableOffset + this.#valueEnds[entry]!,
-    );
+    return this.#texts.textAt(this.#tableOffset + this.#valueOffsets[entry]!);
+  }
+
+  /** Leaves the table's window at the start of the value. */
+  #readValueSize(entry: number): number {
+    return this.#table.uvarintAt(this.#tableOffset + this.#valueOffsets[entry]!);
+  }
+
+  #readListOffset(entry: number): number {
+    const size = this.#readValueSize(entry);
+    return this.#table.uvarintAt(this.#table.position + size);
   }
 
   #compareValue(entry: number, target: Uint8Array): number {
-    const start = this.#tableOffset + this.#valueStarts[entry]!;
-    const size = this.#valueEnds[entry]! - this.#valueStarts[entry]!;
-    for (let index = 0; index < size && index < target.length; index++) {
-      const order = this.#bytes[start + index]! - target[index]!;
-      if (order !== 0) return order;
-    }
-    return size - target.length;
+    const size = this.#readValueSize(entry);
+    return compareBytes(this.#table.seek(this.#table.position, size), size, target);
   }
 
-  #readList(entry: number): Refs {
-    const payload = readSection(this.#bytes, this.#listOffsets[entry]!, "postings list");
+  /** Throws Corrupt if any list is damaged. */
+  verify(): void {
+    for (let entry = 0; entry < this.#valueOffsets.length; entry++) this.#openList(entry);
+  }
+
+  /** Returns a cursor over the references of a list. */
+  #openList(entry: number): ByteCursor {
+    const payload = readSection(this.#lists, this.#readListOffset(entry), "postings list");
     const count = payload.u32();
     if (4 * count !== payload.remaining) {
       throw new Corrupt(`${count} series claimed in ${payload.remaining} bytes of postings`);
     }
+    return payload;
+  }
+
+  #readList(entry: number): Refs {
+    const payload = this.#openList(entry);
+    const count = payload.remaining / 4;
     const refs = new Uint32Array(count);
     for (let index = 0; index < count; index++) refs[index] = payload.u32();
     return refs;
   }
 }
 
-function sameBytes(
-  bytes: Uint8Array,
-  start: number,
-  end: number,
-  otherStart: number,
-  otherEnd: number,
-): boolean {
-  if (end - start !== otherEnd - otherStart) return false;
-  while (start < end) if (bytes[start++] !== bytes[otherStart++]) return false;
-  return true;
+/** Compares the next `size` bytes of the cursor with `target`, without advancing. */
+function compareBytes({ bytes, offset }: ByteCursor, size: number, target: Uint8Array): number {
+  for (let index = 0; index < size && index < target.length; index++) {
+    const order = bytes[offset + index]! - target[index]!;
+    if (order !== 0) return order;
+  }
+  return size - target.length;
 }

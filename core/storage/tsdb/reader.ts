@@ -1,10 +1,11 @@
 /**
- * Reads a TSDB index file held in memory. It finds the series (log streams) that match a selector,
- * and their chunks. Shared tables are verified when the file is opened. Series and postings lists
+ * Reads a TSDB index file, in memory or on disk. It finds the series (log streams) that match a
+ * selector, and their chunks. Shared tables are verified when the file is opened. Series and postings lists
  * (the series that have one label value) are verified when they are read. See FORMAT.md.
  */
 
 import type { CompiledMatcher } from "../../lib/labels/matcher.ts";
+import { ByteWindow, type ReadableBytes } from "../../lib/spill/byte-window.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
@@ -15,7 +16,7 @@ import { lowerBound, RefSet, type Refs } from "./refs.ts";
 import { readSection } from "./section.ts";
 import { select } from "./select.ts";
 import { SeriesCache } from "./series-cache.ts";
-import { SeriesCursor } from "./series-cursor.ts";
+import { SeriesCursor, type StoredSeries } from "./series-cursor.ts";
 import { type FingerprintRange, getShardRange, type Shard } from "./shard.ts";
 import { SymbolTable } from "./symbols.ts";
 import { readToc, readVersion, type Toc } from "./toc.ts";
@@ -32,7 +33,7 @@ export interface SeriesOptions {
   readonly shard?: Shard | FingerprintRange;
 }
 
-export class IndexReader {
+export class IndexReader<Bytes extends ReadableBytes = ReadableBytes> {
   readonly version: IndexVersion;
   /** Checksum of the table of contents; part of the name of a compacted file. */
   readonly checksum: number;
@@ -40,7 +41,7 @@ export class IndexReader {
   readonly fromMs: number;
   readonly throughMs: number;
   /** The file itself. */
-  readonly bytes: Uint8Array;
+  readonly bytes: Bytes;
   /** The number of distinct label names and values. */
   readonly symbolCount: number;
   readonly #toc: Toc;
@@ -49,28 +50,35 @@ export class IndexReader {
   readonly #fingerprints: FingerprintTable;
 
   /** Takes a whole, decompressed file and keeps a view of it. Throws Corrupt. */
-  static open(bytes: Uint8Array): IndexReader {
+  static open<Bytes extends ReadableBytes>(bytes: Bytes): IndexReader<Bytes> {
     return new IndexReader(bytes);
   }
 
-  private constructor(bytes: Uint8Array) {
-    this.version = readVersion(bytes);
-    const { toc, checksum } = readToc(bytes);
+  private constructor(bytes: Bytes) {
+    const window = new ByteWindow(bytes);
+    this.version = readVersion(window);
+    const { toc, checksum } = readToc(window);
     this.checksum = checksum;
     this.fromMs = toc.fromMs;
     this.throughMs = toc.throughMs;
     this.bytes = bytes;
     this.#toc = toc;
-    this.#symbols = new SymbolTable(readSection(bytes, toc.symbols, "symbol table"), this.version);
+    this.#symbols = new SymbolTable(bytes, toc.symbols, this.version);
     this.symbolCount = this.#symbols.count;
-    this.#postings = new Postings(bytes, readSection(bytes, toc.postingsTable, "postings table"));
-    this.#fingerprints = readFingerprints(bytes, toc.fingerprintOffsets);
+    this.#postings = new Postings(bytes, toc.postingsTable);
+    this.#fingerprints = readFingerprints(window, toc.fingerprintOffsets);
     this.#verifyVersion();
+  }
+
+  get isOnDisk(): boolean {
+    return !(this.bytes instanceof Uint8Array);
   }
 
   /** The approximate memory used by the file, its lookup tables and the strings decoded so far. */
   get heldBytes(): number {
-    return this.bytes.length + this.#symbols.heldBytes + this.#postings.heldBytes;
+    const bytes: ReadableBytes = this.bytes;
+    const fileBytes = bytes instanceof Uint8Array ? bytes.length : bytes.heldBytes;
+    return fileBytes + this.#symbols.heldBytes + this.#postings.heldBytes;
   }
 
   /**
@@ -84,7 +92,7 @@ export class IndexReader {
     options: SeriesOptions = {},
   ): Generator<SeriesRefs> {
     const window = { fromMs, throughMs };
-    for (const cursor of this.#walk(matchers, options)) {
+    for (const cursor of this.walk(matchers, options)) {
       const chunks = cursor.chunks(window);
       if (chunks.length === 0) continue;
       yield { labels: cursor.labels(), fingerprint: cursor.fingerprint, chunks };
@@ -93,10 +101,15 @@ export class IndexReader {
 
   /** Yields the matching series with all their chunks, including series that have none. */
   *wholeSeries(matchers: readonly CompiledMatcher[] = []): Generator<SeriesRefs> {
-    for (const cursor of this.#walk(matchers, {})) {
+    for (const cursor of this.walk(matchers)) {
       const chunks = cursor.chunks(UNBOUNDED_WINDOW);
       yield { labels: cursor.labels(), fingerprint: cursor.fingerprint, chunks };
     }
+  }
+
+  /** Like `wholeSeries`, with the reference by which an edit names a series. */
+  *storedSeries(): Generator<StoredSeries> {
+    for (const cursor of this.walk()) yield cursor.read();
   }
 
   /** Returns the label names of the matching series in byte order, regardless of time. */
@@ -104,7 +117,7 @@ export class IndexReader {
     const names = this.#postings.names();
     if (matchers.length === 0) return names;
     const seen = new Set<string>();
-    for (const cursor of this.#walk(matchers, {})) {
+    for (const cursor of this.walk(matchers)) {
       for (const [name] of cursor.labels()) seen.add(name);
     }
     return names.filter((name) => seen.has(name));
@@ -112,13 +125,16 @@ export class IndexReader {
 
   /** Returns the values of a label among the matching series in byte order, regardless of time. */
   labelValues(name: string, matchers: readonly CompiledMatcher[] = []): string[] {
-    const values = this.#postings.values(name);
-    if (matchers.length === 0) return [...values];
-    const refs = this.select(matchers);
+    const refs = matchers.length === 0 ? undefined : this.select(matchers);
     // Fast path: every series matches, as in a single-tenant file.
-    if (refs.length === this.#postings.all().length) return [...values];
+    if (refs === undefined || refs.length === this.#postings.all().length)
+      return [...this.#postings.values(name)];
     const matchingRefs = new RefSet(refs);
-    return values.filter((_, index) => matchingRefs.intersects(this.#postings.listAt(name, index)));
+    const values: string[] = [];
+    this.#postings.forEachValue(name, (value, index) => {
+      if (matchingRefs.intersects(this.#postings.listAt(name, index))) values.push(value);
+    });
+    return values;
   }
 
   /** Counts the matching series, regardless of time. */
@@ -148,21 +164,17 @@ export class IndexReader {
 
   /** Reads every series and postings list, and throws Corrupt if any is damaged. */
   verify(): void {
-    for (const cursor of this.#walk([], {})) {
-      cursor.labels();
+    for (const cursor of this.walk()) {
+      cursor.verifyLabels();
       cursor.chunks(UNBOUNDED_WINDOW);
     }
-    for (const name of this.#postings.names()) {
-      for (let index = 0; index < this.#postings.valueCount(name); index++) {
-        this.#postings.listAt(name, index);
-      }
-    }
+    this.#postings.verify();
   }
 
-  /** Yields one reused cursor, positioned at each series in turn. */
-  *#walk(
-    matchers: readonly CompiledMatcher[],
-    { shard }: SeriesOptions,
+  /** Yields one reused cursor at each matching series, for callers that seldom need its labels. */
+  *walk(
+    matchers: readonly CompiledMatcher[] = [],
+    { shard }: SeriesOptions = {},
   ): Generator<SeriesCursor, void> {
     const refs = this.select(matchers);
     const cursor = this.#createCursor();
@@ -216,8 +228,8 @@ interface FingerprintTable {
 /** An entry is a 64-bit series reference and a 64-bit fingerprint. */
 const FINGERPRINT_ENTRY_BYTES = 16;
 
-function readFingerprints(bytes: Uint8Array, offset: number): FingerprintTable {
-  const cursor = readSection(bytes, offset, "fingerprint table");
+function readFingerprints(window: ByteWindow, offset: number): FingerprintTable {
+  const cursor = readSection(window, offset, "fingerprint table");
   const count = cursor.u32();
   if (FINGERPRINT_ENTRY_BYTES * count !== cursor.remaining) {
     throw new Corrupt(`${count} fingerprints claimed in ${cursor.remaining} bytes`);

@@ -199,26 +199,20 @@ export interface TrailerContent {
   readonly throughMs: number;
 }
 
-/**
- * Writes everything that follows the series. If the start of the file has already been flushed,
- * `flushedBytes` is the file offset of `out`'s first byte. It must be a multiple of 16.
- */
-export function writeTrailer(out: ByteWriter, content: TrailerContent, flushedBytes = 0): void {
+/** Writes everything that follows the series. */
+export function writeTrailer(out: ByteWriter, content: TrailerContent): void {
   const { encodedSymbols, pairs, series, refs, symbolsStart, seriesStart, fromMs, throughMs } =
     content;
-  const fileOffset = () => flushedBytes + out.size;
-  const labelIndicesStart = fileOffset();
+  const labelIndicesStart = out.size;
   const names = groupPairsByName(pairs);
-  const labelIndices = writeLabelIndices(out, names, pairs).map((offset) => flushedBytes + offset);
-  const postingsStart = fileOffset();
-  const postings = writePostings(out, series, refs, pairs.length).map(
-    (offset) => flushedBytes + offset,
-  );
-  const labelIndicesTableStart = fileOffset();
+  const labelIndices = writeLabelIndices(out, names, pairs);
+  const postingsStart = out.size;
+  const postings = writePostings(out, series, refs, pairs.length);
+  const labelIndicesTableStart = out.size;
   writeLabelIndicesTable(out, names, labelIndices, encodedSymbols);
-  const postingsTableStart = fileOffset();
+  const postingsTableStart = out.size;
   writePostingsTable(out, pairs, postings, encodedSymbols);
-  const fingerprintTableStart = fileOffset();
+  const fingerprintTableStart = out.size;
   writeFingerprints(out, series, refs);
   writeToc(out, {
     symbols: symbolsStart,

@@ -2,15 +2,18 @@
  * Compares selection by postings with a scan of every series, for any matchers, time range and
  * shard.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { createLabels, labelValue, printLabels } from "../../lib/labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../lib/labels/matcher.ts";
+import type { ReadableBytes } from "../../lib/spill/byte-window.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Matcher } from "../../model/matcher.ts";
+import { toScratchBuffer } from "../../sim/scratch-disk.ts";
 import { overlaps } from "./chunk-list.ts";
 import { IndexReader } from "./reader.ts";
 import { getShardRange, MAX_FINGERPRINT, type Shard } from "./shard.ts";
@@ -198,10 +201,11 @@ test("a shard of a large file is found through the table of fingerprints", () =>
   );
 });
 
-function buildIndex(all: readonly Series[], version: 2 | 3): Uint8Array {
+/** An odd number of series gives a file on disk. */
+function buildIndex(all: readonly Series[], version: 2 | 3): ReadableBytes {
   const writer = new IndexWriter({ version });
   for (const { labels, chunks } of all) writer.add(labels, fingerprint(labels), chunks);
-  return writer.finish();
+  return all.length % 2 === 1 ? toScratchBuffer(writer.finish()) : writer.finish();
 }
 
 function inShard(labels: Labels, shard: Shard): boolean {

@@ -75,7 +75,7 @@ function lookUpPostings(postings: Postings, matcher: CompiledMatcher): Refs {
 function scanPostings(postings: Postings, matcher: CompiledMatcher): Refs {
   const { name, matchesEmpty } = matcher;
   const lists: Refs[] = [];
-  postings.values(name).forEach((value, index) => {
+  postings.forEachValue(name, (value, index) => {
     if (matcher.test(value) !== matchesEmpty) lists.push(postings.listAt(name, index));
   });
   return union(lists);

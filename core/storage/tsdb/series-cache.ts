@@ -51,7 +51,7 @@ export class SeriesCache {
   }
 
   get bytes(): number {
-    return this.#bytes + LABEL_BYTES * this.#labels.count;
+    return this.#bytes + this.#labels.bytes;
   }
 
   /** Appends the series that have chunks in the window, with those chunks. Throws Corrupt. */
@@ -118,7 +118,7 @@ function compareChunks(a: ChunkRef, b: ChunkRef): number {
 
 /** Interns labels, so that all series share one object per name and value. */
 class LabelPool {
-  count = 0;
+  bytes = 0;
   readonly #symbols: SymbolTable;
   readonly #byName = new Map<number, Map<number, Label>>();
 
@@ -139,7 +139,7 @@ class LabelPool {
     let label = byValue.get(value);
     if (label === undefined) {
       byValue.set(value, (label = [this.#symbols.text(name), this.#symbols.text(value)]));
-      this.count++;
+      this.bytes += LABEL_BYTES + this.#symbols.measureKept(label[1]);
     }
     return label;
   }

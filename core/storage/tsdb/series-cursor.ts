@@ -3,43 +3,56 @@
  * series is stored as a length, a body and a checksum. The body holds the fingerprint, the labels
  * as references into the file's string table ("symbols"), and the chunk list.
  */
+
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { type CompiledMatcher, matchesAll } from "../../lib/labels/matcher.ts";
+import { ByteWindow, type ReadableBytes } from "../../lib/spill/byte-window.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Label, Labels } from "../../model/labels.ts";
-import { readChunksInWindow, type Window } from "./chunk-list.ts";
-import { CHECKSUM_BYTES, type IndexVersion, SERIES_ALIGN } from "./layout.ts";
-import { verifyChecksum } from "./section.ts";
+import { readChunksInWindow, UNBOUNDED_WINDOW, type Window } from "./chunk-list.ts";
+import { type IndexVersion, SERIES_ALIGN } from "./layout.ts";
+import { readSeriesBody } from "./section.ts";
 import type { SymbolTable } from "./symbols.ts";
 import type { Toc } from "./toc.ts";
 
+/** A series with all its chunks, and its reference in the file. */
+export interface StoredSeries {
+  readonly reference: number;
+  readonly labels: Labels;
+  readonly fingerprint: bigint;
+  readonly chunks: ChunkRef[];
+}
+
+/** Joins the halves of a fingerprint. A view for each series would take longer than reading it. */
+const FINGERPRINT = new DataView(new ArrayBuffer(8));
+
 export class SeriesCursor {
-  readonly #bytes: Uint8Array;
+  readonly #window: ByteWindow;
   readonly #toc: Toc;
   readonly #version: IndexVersion;
   readonly #symbols: SymbolTable;
-  readonly #sectionCursor: ByteCursor;
   /** Limited to the current series' body. */
-  #body: ByteCursor;
-  #fingerprint = 0n;
+  #body = new ByteCursor(new Uint8Array(0));
+  #reference = 0;
+  #fingerprintHigh = 0;
+  #fingerprintLow = 0;
   /** The current series' labels, as alternating name and value symbols. */
   #pairs = new Uint32Array(64);
   #pairCount = 0;
   #chunksOffset = 0;
 
-  constructor(bytes: Uint8Array, toc: Toc, version: IndexVersion, symbols: SymbolTable) {
-    this.#bytes = bytes;
+  constructor(bytes: ReadableBytes, toc: Toc, version: IndexVersion, symbols: SymbolTable) {
+    this.#window = new ByteWindow(bytes);
     this.#toc = toc;
     this.#version = version;
     this.#symbols = symbols;
-    // The series section ends where the label indices begin.
-    this.#sectionCursor = new ByteCursor(bytes, toc.series, toc.labelIndices);
-    this.#body = this.#sectionCursor;
   }
 
   get fingerprint(): bigint {
-    return this.#fingerprint;
+    FINGERPRINT.setUint32(0, this.#fingerprintHigh);
+    FINGERPRINT.setUint32(4, this.#fingerprintLow);
+    return FINGERPRINT.getBigUint64(0);
   }
 
   /** Moves to a series by its postings reference and verifies its checksum. */
@@ -51,16 +64,25 @@ export class SeriesCursor {
         `series ${reference} at ${offset}, series are in ${series} to ${labelIndices}`,
       );
     }
-    this.#sectionCursor.offset = offset;
-    const size = this.#sectionCursor.uvarint();
-    const start = this.#sectionCursor.offset;
-    const end = start + size;
-    if (end + CHECKSUM_BYTES > labelIndices) {
-      throw new Corrupt(`series at ${offset} claims ${size} bytes, series end at ${labelIndices}`);
-    }
-    verifyChecksum(this.#bytes, start, end, "series");
-    this.#body = new ByteCursor(this.#bytes, start, end);
+    // The series section ends where the label indices begin.
+    this.#body = readSeriesBody(this.#window, offset, labelIndices);
+    this.#reference = reference;
     this.#readFingerprintAndLabels(this.#body);
+  }
+
+  get reference(): number {
+    return this.#reference;
+  }
+
+  /** Returns the current series in a form that outlasts the next `seek`. */
+  read(): StoredSeries {
+    const { fingerprint } = this;
+    return {
+      reference: this.#reference,
+      labels: this.labels(),
+      fingerprint,
+      chunks: this.chunks(),
+    };
   }
 
   /** The labels as alternating name and value symbols. The view is valid until the next `seek`. */
@@ -79,8 +101,14 @@ export class SeriesCursor {
     return labels;
   }
 
+  /** Throws Corrupt if `labels` would, without decoding them. */
+  verifyLabels(): void {
+    for (let index = 0; index < 2 * this.#pairCount; index++)
+      this.#symbols.indexOf(this.#pairs[index]!);
+  }
+
   /** The chunks that overlap the window, in the order of their start. */
-  chunks(window: Window): ChunkRef[] {
+  chunks(window: Window = UNBOUNDED_WINDOW): ChunkRef[] {
     this.#body.offset = this.#chunksOffset;
     return readChunksInWindow(this.#body, this.#version, window);
   }
@@ -91,7 +119,8 @@ export class SeriesCursor {
   }
 
   #readFingerprintAndLabels(body: ByteCursor): void {
-    this.#fingerprint = body.u64();
+    this.#fingerprintHigh = body.u32();
+    this.#fingerprintLow = body.u32();
     const count = body.uvarint();
     // A label takes at least two bytes: one for each of its symbols.
     if (2 * count > body.remaining) {

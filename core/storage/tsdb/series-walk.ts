@@ -1,16 +1,21 @@
 /**
- * Iterates over all series of an index file without allocating per series. Only series, symbols and
+ * Iterates over all series of an index file without decoding them. Only series, symbols and
  * the series count are verified, since a merge rebuilds the other sections.
  */
-import { ByteCursor } from "../../lib/bytes/cursor.ts";
+
+import type { ByteCursor } from "../../lib/bytes/cursor.ts";
+import { ByteWindow, type ReadableBytes } from "../../lib/spill/byte-window.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { skipMarkers } from "./chunk-list.ts";
-import { CHECKSUM_BYTES, type IndexVersion, LIST_ALIGN, SERIES_ALIGN } from "./layout.ts";
-import { readSection, verifyChecksum } from "./section.ts";
-import { readToc, readVersion, type Toc } from "./toc.ts";
+import { type IndexVersion, LIST_ALIGN, SERIES_ALIGN } from "./layout.ts";
+import { readSeriesBody, verifySection } from "./section.ts";
+import { SymbolTable } from "./symbols.ts";
+import { readToc, readVersion } from "./toc.ts";
 
 /** An undecoded series. The object is reused and valid until the next one. */
 export interface RawSeries {
+  /** As in postings lists. */
+  reference: number;
   fingerprintHigh: number;
   fingerprintLow: number;
   /**
@@ -20,80 +25,49 @@ export interface RawSeries {
   labelSymbols: Uint32Array;
   labelCount: number;
   chunkCount: number;
-  /** The range of `bytes` that holds the chunks, encoded as in index version 2. */
-  chunksStart: number;
-  chunksEnd: number;
-  readonly bytes: Uint8Array;
+  /** Covers the chunks, encoded as in index version 2. */
+  chunks: ByteCursor;
 }
 
 export interface WalkedFile {
   readonly version: IndexVersion;
-  /** The payload of the symbol table. */
-  readonly symbols: ByteCursor;
-  forEachSeries(visit: (series: RawSeries) => void): void;
+  readonly symbols: SymbolTable;
+  readonly series: Iterable<RawSeries>;
 }
 
 /** Opens a decompressed index file for iteration. Both opening and iterating may throw Corrupt. */
-export function walkFile(bytes: Uint8Array): WalkedFile {
-  const version = readVersion(bytes);
-  const { toc } = readToc(bytes);
-  const symbols = readSection(bytes, toc.symbols, "symbol table");
+export function walkFile(bytes: ReadableBytes): WalkedFile {
+  const window = new ByteWindow(bytes);
+  const version = readVersion(window);
+  const { toc } = readToc(window);
+  const symbols = new SymbolTable(bytes, toc.symbols, version);
   // The first postings list contains every series.
-  const firstListOffset = alignUp(toc.postings, LIST_ALIGN);
-  const expectedCount = readSection(bytes, firstListOffset, "postings list").u32();
-  return {
-    version,
-    symbols,
-    forEachSeries(visit) {
-      const seriesCount = forEachSeries(bytes, toc, version, visit);
-      if (seriesCount !== expectedCount)
-        throw new Corrupt(`${seriesCount} series, ${expectedCount} in the postings`);
-    },
-  };
-}
-
-function forEachSeries(
-  bytes: Uint8Array,
-  toc: Toc,
-  version: IndexVersion,
-  visit: (series: RawSeries) => void,
-): number {
-  const sectionEnd = toc.labelIndices;
-  // The cursor is reused, since allocating one per series would take a quarter of the time.
-  const cursor = new ByteCursor(bytes, 0, sectionEnd);
-  const raw: RawSeries = {
-    fingerprintHigh: 0,
-    fingerprintLow: 0,
-    labelSymbols: new Uint32Array(64),
-    labelCount: 0,
-    chunkCount: 0,
-    chunksStart: 0,
-    chunksEnd: 0,
-    bytes,
-  };
-  let seriesCount = 0;
-  for (
-    let offset = alignUp(toc.series);
-    offset < sectionEnd;
-    offset = alignUp(raw.chunksEnd + CHECKSUM_BYTES)
-  ) {
-    cursor.offset = offset;
-    const size = cursor.uvarint();
-    const start = cursor.offset;
-    raw.chunksEnd = start + size;
-    if (raw.chunksEnd + CHECKSUM_BYTES > sectionEnd) {
-      throw new Corrupt(`series at ${offset} claims ${size} bytes, series end at ${sectionEnd}`);
+  const { start } = verifySection(window, alignUp(toc.postings, LIST_ALIGN), "postings list");
+  const expectedCount = window.seek(start, 4).u32();
+  function* readSeries() {
+    const raw: RawSeries = {
+      reference: 0,
+      fingerprintHigh: 0,
+      fingerprintLow: 0,
+      labelSymbols: new Uint32Array(64),
+      labelCount: 0,
+      chunkCount: 0,
+      chunks: window.seek(0, 0),
+    };
+    const end = toc.labelIndices;
+    let count = 0;
+    for (let offset = alignUp(toc.series); offset < end; offset = alignUp(window.position)) {
+      raw.reference = version === 1 ? offset : offset / SERIES_ALIGN;
+      raw.chunks = readSeriesBody(window, offset, end);
+      readFingerprintAndLabels(raw.chunks, raw);
+      if (version === 3) skipMarkers(raw.chunks, raw.chunkCount);
+      yield raw;
+      count++;
     }
-    verifyChecksum(bytes, start, raw.chunksEnd, "series");
-    readFingerprintAndLabels(cursor, raw);
-    if (version === 3) skipMarkers(cursor, raw.chunkCount);
-    raw.chunksStart = cursor.offset;
-    if (cursor.offset > raw.chunksEnd)
-      throw new Corrupt(`series at ${offset} is longer than ${size} bytes`);
-    visit(raw);
-    seriesCount++;
+    if (count !== expectedCount)
+      throw new Corrupt(`${count} series, ${expectedCount} in the postings`);
   }
-  return seriesCount;
+  return { version, symbols, series: readSeries() };
 }
 
 function readFingerprintAndLabels(cursor: ByteCursor, raw: RawSeries): void {

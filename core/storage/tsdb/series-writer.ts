@@ -43,7 +43,7 @@ export interface ChunkBounds {
 }
 
 /** Encodes series one at a time and tracks the time range of their chunks. */
-export class SeriesWriter {
+class SeriesWriter {
   readonly bounds: ChunkBounds = { fromMs: 0, throughMs: 0 };
   readonly #pairs: readonly RankedPair[];
   readonly #chunkListWriter: ChunkListWriter;
@@ -69,21 +69,26 @@ export class SeriesWriter {
       body.uvarint(this.#pairs[pair]!.valueSymbol);
     }
     this.#chunkListWriter.write(body, chunks);
-    this.#extendBounds(chunks);
-    const bytes = body.view();
-    out.uvarint(bytes.length);
-    out.raw(bytes);
-    out.u32(crc32c(bytes));
+    extendBounds(this.bounds, chunks);
+    writeSeriesBody(out, body.view());
   }
+}
 
-  #extendBounds({ fromMs, throughMs, count }: ChunkColumns): void {
-    const { bounds } = this;
-    for (let index = 0; index < count; index++) {
-      const from = fromMs[index]!;
-      const through = throughMs[index]!;
-      if (bounds.fromMs === 0 || from < bounds.fromMs) bounds.fromMs = from;
-      if (bounds.throughMs === 0 || through > bounds.throughMs) bounds.throughMs = through;
-    }
+export function writeSeriesBody(out: ByteWriter, body: Uint8Array): void {
+  out.uvarint(body.length);
+  out.raw(body);
+  out.u32(crc32c(body));
+}
+
+export function extendBounds(
+  bounds: ChunkBounds,
+  { fromMs, throughMs, count }: ChunkColumns,
+): void {
+  for (let index = 0; index < count; index++) {
+    const from = fromMs[index]!;
+    const through = throughMs[index]!;
+    if (bounds.fromMs === 0 || from < bounds.fromMs) bounds.fromMs = from;
+    if (bounds.throughMs === 0 || through > bounds.throughMs) bounds.throughMs = through;
   }
 }
 

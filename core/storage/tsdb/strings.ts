@@ -3,19 +3,18 @@
  * character, as is usual for labels, it is decoded once and then sliced. That is ten times faster
  * than a TextDecoder call per string.
  */
-import { compareText } from "../../lib/bytes/text.ts";
 
-const SURROGATES = /[\ud800-\udfff]/;
+import { compareText, fromUtf8 } from "../../lib/bytes/text.ts";
+import type { ByteWindow } from "../../lib/spill/byte-window.ts";
 
-// A text may start with U+FEFF, which a decoder would otherwise drop.
-const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
+export const SURROGATES = /[\ud800-\udfff]/;
 
 /** The heap size of a string slice, which shares its parent's characters. */
 export const SLICE_BYTES = 32;
 
 /** A byte range of an index file from which many strings are read. */
 export class TextRegion {
-  readonly #bytes: Uint8Array;
+  readonly #window: ByteWindow;
   readonly #start: number;
   readonly #end: number;
   /**
@@ -23,8 +22,8 @@ export class TextRegion {
    */
   #decoded: string | undefined;
 
-  constructor(bytes: Uint8Array, start: number, end: number) {
-    this.#bytes = bytes;
+  constructor(window: ByteWindow, start: number, end: number) {
+    this.#window = window;
     this.#start = start;
     this.#end = end;
   }
@@ -34,21 +33,26 @@ export class TextRegion {
     return this.#decoded?.length ?? 0;
   }
 
-  /** The text of bytes[from, to), which lie inside the region. */
-  text(from: number, to: number): string {
+  /** Returns the text whose length prefix is at `offset`, inside the region. */
+  textAt(offset: number): string {
+    const window = this.#window;
     this.#decoded ??= this.#decode();
-    if (this.#decoded === "") return DECODER.decode(this.#bytes.subarray(from, to));
+    const size = window.uvarintAt(offset);
+    const from = window.position;
+    if (this.#decoded === "") return window.seek(from, size).text(size);
     // `| 0` keeps the offsets integers. The JIT does not optimize the call once it has seen
     // doubles.
-    return this.#decoded.slice((from - this.#start) | 0, (to - this.#start) | 0);
+    return this.#decoded.slice((from - this.#start) | 0, (from + size - this.#start) | 0);
   }
 
   /**
-   * Decodes the region, or returns "" if byte offsets would not be valid string offsets. Every
-   * multi-byte character makes the string shorter than the region, so comparing lengths is enough.
+   * Decodes the region, or returns "" if it is on disk or byte offsets would not be string offsets.
+   * Every multi-byte character makes the string shorter than the region, so comparing lengths is enough.
    */
   #decode(): string {
-    const text = DECODER.decode(this.#bytes.subarray(this.#start, this.#end));
+    const { source } = this.#window;
+    if (!(source instanceof Uint8Array)) return "";
+    const text = fromUtf8(source, this.#start, this.#end);
     return text.length === this.#end - this.#start ? text : "";
   }
 }

@@ -2,74 +2,91 @@
  * Reads the symbol table of an index file, which lists each distinct label name and value in byte
  * order. Series refer to symbols by number. Strings are decoded on first use.
  */
-import type { ByteCursor } from "../../lib/bytes/cursor.ts";
+
+import { ByteWindow, type ReadableBytes } from "../../lib/spill/byte-window.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { IndexVersion } from "./layout.ts";
+import { verifySection } from "./section.ts";
 import { SLICE_BYTES, TextRegion } from "./strings.ts";
 
-/** The memory per symbol: three offsets and a cache slot. */
-const SYMBOL_BYTES = 3 * Uint32Array.BYTES_PER_ELEMENT + 8;
+/** A cache slot holds a pointer and the number of its symbol. */
+const SLOT_BYTES = 12;
+/** For a file on disk, only this many symbols stay decoded. */
+const MAX_SLOTS_ON_DISK = 16_384;
 
 export class SymbolTable {
   readonly count: number;
   readonly #refsAreOffsets: boolean;
   /** The offset of each symbol's length prefix, relative to `#base`. */
   readonly #lengthOffsets: Uint32Array;
-  /** The byte range of each symbol's text, relative to `#base`. */
-  readonly #starts: Uint32Array;
-  readonly #ends: Uint32Array;
   readonly #base: number;
   readonly #texts: TextRegion;
+  readonly #isInMemory: boolean;
   readonly #cache: (string | undefined)[];
-  #cachedCount = 0;
+  readonly #cachedIndexes: Uint32Array;
+  #cachedBytes = 0;
 
-  /** `cursor` must cover the payload of the symbol table section. */
-  constructor(cursor: ByteCursor, version: IndexVersion) {
+  /** `offset` is that of the symbol table section. */
+  constructor(bytes: ReadableBytes, offset: number, version: IndexVersion) {
+    const window = new ByteWindow(bytes);
+    const { start, end } = verifySection(window, offset, "symbol table");
     this.#refsAreOffsets = version === 1;
-    this.#base = cursor.offset;
-    this.#texts = new TextRegion(cursor.bytes, cursor.offset, cursor.end);
-    this.count = cursor.u32();
-    if (this.count > cursor.remaining) {
-      throw new Corrupt(`${this.count} symbols claimed in ${cursor.remaining} bytes`);
-    }
+    this.#base = start;
+    this.#texts = new TextRegion(window, start, end);
+    this.count = window.seek(start, 4).u32();
+    let next = window.position;
+    if (this.count > end - next)
+      throw new Corrupt(`${this.count} symbols claimed in ${end - next} bytes`);
     this.#lengthOffsets = new Uint32Array(this.count);
-    this.#starts = new Uint32Array(this.count);
-    this.#ends = new Uint32Array(this.count);
-    this.#cache = new Array<string | undefined>(this.count);
-    for (let index = 0; index < this.count; index++) {
-      this.#lengthOffsets[index] = cursor.offset - this.#base;
-      const size = cursor.uvarint();
-      this.#starts[index] = cursor.offset - this.#base;
-      cursor.skip(size);
-      this.#ends[index] = cursor.offset - this.#base;
+    for (let index = 0; index < this.count && next <= end; index++) {
+      this.#lengthOffsets[index] = next - start;
+      next = window.uvarintAt(next) + window.position;
     }
-    if (cursor.remaining > 0)
-      throw new Corrupt(`${cursor.remaining} bytes after ${this.count} symbols`);
+    if (next !== end)
+      throw new Corrupt(`${this.count} symbols end at ${next}, their table at ${end}`);
+    this.#isInMemory = bytes instanceof Uint8Array;
+    const slots = this.#isInMemory ? this.count : Math.min(this.count, MAX_SLOTS_ON_DISK);
+    this.#cache = new Array<string | undefined>(slots);
+    this.#cachedIndexes = new Uint32Array(slots);
   }
 
   /** The approximate memory used in addition to the file's bytes. */
   get heldBytes(): number {
-    return SYMBOL_BYTES * this.count + SLICE_BYTES * this.#cachedCount + this.#texts.heldBytes;
+    const arrayBytes = this.#lengthOffsets.byteLength + SLOT_BYTES * this.#cache.length;
+    return arrayBytes + this.#cachedBytes + this.#texts.heldBytes;
+  }
+
+  /** The memory that a text takes for as long as the caller keeps it, beyond `heldBytes`. */
+  measureKept(text: string): number {
+    return this.#isInMemory ? 0 : SLICE_BYTES + text.length;
+  }
+
+  text(reference: number): string {
+    const index = this.indexOf(reference);
+    const slot = this.#isInMemory ? index : index % MAX_SLOTS_ON_DISK;
+    const cached = this.#cache[slot];
+    if (cached !== undefined && this.#cachedIndexes[slot] === index) return cached;
+    const text = this.textAt(index);
+    this.#cachedBytes += cached === undefined ? SLICE_BYTES : -this.measureKept(cached);
+    this.#cachedBytes += this.measureKept(text);
+    this.#cache[slot] = text;
+    this.#cachedIndexes[slot] = index;
+    return text;
+  }
+
+  /** Returns the symbol with this number, without caching it. */
+  textAt(index: number): string {
+    return this.#texts.textAt(this.#base + this.#lengthOffsets[index]!);
   }
 
   /**
-   * Resolves a symbol reference. It is the symbol's number, or in version 1 the file offset of its
-   * length prefix.
+   * Returns the number of a symbol. A reference is that number, or in version 1 the file offset of
+   * its length prefix.
    */
-  text(reference: number): string {
+  indexOf(reference: number): number {
     const index = this.#refsAreOffsets ? this.#indexAt(reference) : reference;
-    const cached = this.#cache[index];
-    if (cached !== undefined) return cached;
-    if (!(index < this.count)) {
-      throw new Corrupt(`symbol ${reference} of ${this.count}`);
-    }
-    const text = this.#texts.text(
-      this.#base + this.#starts[index]!,
-      this.#base + this.#ends[index]!,
-    );
-    this.#cache[index] = text;
-    this.#cachedCount++;
-    return text;
+    if (!(index < this.count)) throw new Corrupt(`symbol ${reference} of ${this.count}`);
+    return index;
   }
 
   /** Returns the number of the symbol at a file offset, or `count` if no symbol starts there. */

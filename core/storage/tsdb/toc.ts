@@ -2,12 +2,13 @@
  * Reads and writes the table of contents: the last 76 bytes of an index file, which hold the offset
  * of each section. Its checksum appears in the names of compacted files. Also reads the header.
  */
+
 import { crc32c } from "../../lib/bytes/crc32c.ts";
-import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import type { ByteWriter } from "../../lib/bytes/writer.ts";
+import type { ByteWindow } from "../../lib/spill/byte-window.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { CHECKSUM_BYTES, HEADER_BYTES, type IndexVersion, MAGIC, TOC_BYTES } from "./layout.ts";
-import { verifyChecksum } from "./section.ts";
+import { readChecksummed } from "./section.ts";
 
 /** The file offset at which each section starts, and the file's time range. */
 export interface Toc {
@@ -24,9 +25,10 @@ export interface Toc {
 }
 
 /** Checks the magic number at the start of the file and returns the version that follows it. */
-export function readVersion(bytes: Uint8Array): IndexVersion {
-  if (bytes.length < HEADER_BYTES) throw new Corrupt(`index file has ${bytes.length} bytes`);
-  const cursor = new ByteCursor(bytes);
+export function readVersion(window: ByteWindow): IndexVersion {
+  const { length } = window.source;
+  if (length < HEADER_BYTES) throw new Corrupt(`index file has ${length} bytes`);
+  const cursor = window.seek(0, HEADER_BYTES);
   const magic = cursor.u32();
   if (magic !== MAGIC) throw new Corrupt(`index magic is ${magic.toString(16)}`);
   const version = cursor.u8();
@@ -34,12 +36,12 @@ export function readVersion(bytes: Uint8Array): IndexVersion {
   throw new Corrupt(`index version is ${version}`);
 }
 
-export function readToc(bytes: Uint8Array): { toc: Toc; checksum: number } {
-  const end = bytes.length - CHECKSUM_BYTES;
-  const start = bytes.length - TOC_BYTES;
-  if (start < HEADER_BYTES) throw new Corrupt(`index file has ${bytes.length} bytes`);
-  verifyChecksum(bytes, start, end, "table of contents");
-  const cursor = new ByteCursor(bytes, start);
+export function readToc(window: ByteWindow): { toc: Toc; checksum: number } {
+  const { length } = window.source;
+  const end = length - CHECKSUM_BYTES;
+  const start = length - TOC_BYTES;
+  if (start < HEADER_BYTES) throw new Corrupt(`index file has ${length} bytes`);
+  const cursor = readChecksummed(window, start, end, "table of contents");
   const readOffset = (): number => {
     const value = cursor.size64();
     if (value < HEADER_BYTES || value > start) {
@@ -58,7 +60,7 @@ export function readToc(bytes: Uint8Array): { toc: Toc; checksum: number } {
     fromMs: Number(cursor.i64()),
     throughMs: Number(cursor.i64()),
   };
-  return { toc, checksum: cursor.u32() };
+  return { toc, checksum: window.seek(end, CHECKSUM_BYTES).u32() };
 }
 
 export function writeToc(out: ByteWriter, toc: Toc): void {

@@ -1,137 +1,302 @@
 /**
- * Writes one tenant's merged series as a TSDB index file. The output is streamed, since it can
- * reach hundreds of megabytes. It is identical to that of IndexWriter for the same content.
+ * Writes one group of sorted series as a TSDB index file, in bounded memory. The bytes are those of
+ * IndexWriter for the same content. See FORMAT.md.
+ *
+ * The symbol table comes first in the file, but depends on all series. They are therefore staged in
+ * a buffer, as is every section that must be preceded by its size.
  */
+import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
-import { ChunkColumns } from "./chunk-columns.ts";
-import { CHECKSUM_BYTES, MAGIC, SERIES_ALIGN } from "./layout.ts";
-import type { MergedTenant } from "./merged-tenant.ts";
-import { pad } from "./section.ts";
-import { encodeSymbols, writeSymbols, writeTrailer } from "./section-writers.ts";
-import { type PendingSeries, type RankedPair, SeriesWriter, toSortKey } from "./series-writer.ts";
-import { sortByBytes } from "./strings.ts";
-import { compareSeries } from "./writer.ts";
+import { ByteWindow } from "../../lib/spill/byte-window.ts";
+import type { Scratch, ScratchBuffer } from "../../lib/spill/scratch.ts";
+import { ChunkListWriter } from "./chunk-list.ts";
+import {
+  FINGERPRINT_STEP,
+  LABEL_INDEX_KEYS,
+  LIST_ALIGN,
+  MAGIC,
+  POSTINGS_KEYS,
+  SERIES_ALIGN,
+} from "./layout.ts";
+import { PostingsSorter } from "./postings-sorter.ts";
+import { pad, writeSection } from "./section.ts";
+import type { Pause, SortedSeries } from "./series-sorter.ts";
+import { type ChunkBounds, extendBounds, writeSeriesBody } from "./series-writer.ts";
+import { writeToc } from "./toc.ts";
 
-/** The fields of the file's name, and its series and chunk counts. */
 export interface WrittenIndex {
-  readonly fromMs: number;
-  readonly throughMs: number;
-  readonly checksum: number;
+  /** The caller must close it. */
+  readonly file: ScratchBuffer;
   readonly series: number;
   readonly chunks: number;
 }
 
-/** Receives a part of the file. The bytes are valid until it resolves. */
-export type Sink = (piece: Uint8Array) => void | Promise<void>;
+export interface WriteOptions {
+  readonly version: 2 | 3;
+  readonly scratch: Scratch;
+  readonly pause?: Pause;
+}
 
-const FLUSH_BYTES = 1 << 20;
+const ITEMS_PER_PAUSE = 256;
 
-/**
- * Writes the index file to `sink`. This consumes the chunks of `merged`, freeing memory as the file
- * grows.
- */
-export async function writeIndex(
-  merged: MergedTenant,
-  version: 2 | 3,
-  sink: Sink,
+export function writeIndex(
+  sorted: SortedSeries,
+  group: number,
+  options: WriteOptions,
 ): Promise<WrittenIndex> {
-  const { symbols, pairs, series } = sortContents(merged);
-  const encodedSymbols = encodeSymbols(symbols);
-  const out = new ByteWriter(64 * 1024);
-  /**
-   * The number of bytes already passed to `sink`. It is a multiple of 16, so a position aligned in
-   * `out` is also aligned in the file.
-   */
-  let flushedBytes = 0;
-  out.u32(MAGIC);
-  out.u8(version);
-  const symbolsStart = out.size;
-  writeSymbols(out, encodedSymbols);
-  const seriesStart = out.size;
-
-  const refs = new Uint32Array(series.length);
-  const writer = new SeriesWriter(version, pairs);
-  const columns = new ChunkColumns();
-  let chunks = 0;
-  for (const [ordinal, entry] of series.entries()) {
-    merged.takeChunks(entry.seriesNumber, columns);
-    chunks += columns.count;
-    pad(out, SERIES_ALIGN);
-    if (out.size >= FLUSH_BYTES) {
-      flushedBytes += out.size;
-      await sink(out.view());
-      out.reset();
-    }
-    refs[ordinal] = (flushedBytes + out.size) / SERIES_ALIGN;
-    writer.write(out, entry, columns);
-  }
-
-  writeTrailer(
-    out,
-    { encodedSymbols, pairs, series, refs, symbolsStart, seriesStart, ...writer.bounds },
-    flushedBytes,
-  );
-  const finalPart = out.view();
-  // The checksum of the table of contents ends the file.
-  const checksum = new DataView(finalPart.buffer).getUint32(finalPart.length - CHECKSUM_BYTES);
-  await sink(finalPart);
-  return { ...writer.bounds, chunks, checksum, series: series.length };
+  return new MergedIndexWriter(sorted, options).write(group);
 }
 
-/** A series ready for writing, with its number in the MergedTenant. */
-type RankedSeries = PendingSeries & { readonly seriesNumber: number };
-
-/**
- * Sorts the contents into file order: label strings ("symbols") by bytes, label pairs by symbols,
- * and series by fingerprint and labels. Each series refers to its pairs by their sorted position
- * ("rank").
- */
-function sortContents(merged: MergedTenant): {
-  symbols: string[];
-  pairs: RankedPair[];
-  series: RankedSeries[];
-} {
-  const usedIds = new Set<number>();
-  const pairsByKey = new Map<number, { name: number; value: number; rank: number }>();
-  for (let seriesNumber = 0; seriesNumber < merged.seriesCount; seriesNumber++) {
-    const labelIds = merged.getLabelIds(seriesNumber);
-    for (let index = 0; index < labelIds.length; index += 2) {
-      const name = labelIds[index]!;
-      const value = labelIds[index + 1]!;
-      const key = packPair(name, value);
-      if (pairsByKey.has(key)) continue;
-      pairsByKey.set(key, { name, value, rank: 0 });
-      usedIds.add(name).add(value);
-    }
-  }
-
-  const symbols = sortByBytes([...usedIds].map((id) => merged.strings[id]!));
-  const symbolByText = new Map(symbols.map((symbol, index) => [symbol, index]));
-  const toSymbol = (id: number) => symbolByText.get(merged.strings[id]!)!;
-  const sortedPairs = [...pairsByKey.values()]
-    .map((pair) => ({
-      pair,
-      nameSymbol: toSymbol(pair.name),
-      valueSymbol: toSymbol(pair.value),
-    }))
-    .sort((a, b) => a.nameSymbol - b.nameSymbol || a.valueSymbol - b.valueSymbol);
-  sortedPairs.forEach(({ pair }, rank) => {
-    pair.rank = rank;
-  });
-
-  const series = Array.from({ length: merged.seriesCount }, (_, seriesNumber): RankedSeries => {
-    const labelIds = merged.getLabelIds(seriesNumber);
-    const pairs = new Uint32Array(labelIds.length / 2);
-    for (let pair = 0; pair < pairs.length; pair++) {
-      pairs[pair] = pairsByKey.get(packPair(labelIds[2 * pair]!, labelIds[2 * pair + 1]!))!.rank;
-    }
-    const fingerprint = merged.getFingerprint(seriesNumber);
-    return { seriesNumber, pairs, fingerprint, sortKey: toSortKey(fingerprint) };
-  });
-  return { symbols, pairs: sortedPairs, series: series.sort(compareSeries) };
+/** The postings lists, and what the two offset tables need to know of them. */
+interface StagedPostings {
+  readonly lists: ScratchBuffer;
+  /** For each label pair: the symbols of its name and value, and its offset in `lists`. */
+  readonly pairs: ScratchBuffer;
+  readonly pairCount: number;
+  /** The symbol of each label name, and the file offset of its label index. */
+  readonly names: readonly (readonly [symbol: number, offset: number])[];
 }
 
-/** Packs two IDs, each below 2^26, into one map key. */
-function packPair(name: number, value: number): number {
-  return name * 2 ** 26 + value;
+class MergedIndexWriter {
+  readonly #sorted: SortedSeries;
+  readonly #options: WriteOptions;
+  readonly #file: ScratchBuffer;
+  readonly #postings: PostingsSorter;
+  readonly #bounds: ChunkBounds = { fromMs: 0, throughMs: 0 };
+  readonly #fingerprints = new ByteWriter();
+  /** The list of all series. */
+  readonly #refs: ScratchBuffer;
+  /** The rank of each symbol of this file. */
+  #ranks = new Uint32Array(0);
+  #seriesCount = 0;
+  #chunkCount = 0;
+
+  constructor(sorted: SortedSeries, options: WriteOptions) {
+    this.#sorted = sorted;
+    this.#options = options;
+    this.#file = options.scratch.createBuffer();
+    this.#refs = options.scratch.createBuffer();
+    this.#postings = new PostingsSorter(options.scratch);
+  }
+
+  async write(group: number): Promise<WrittenIndex> {
+    const file = this.#file;
+    const staged = await this.#stageSeries(group);
+    file.tail.u32(MAGIC);
+    file.tail.u8(this.#options.version);
+    const symbols = file.length;
+    await this.#writeSymbols();
+    const series = file.length;
+    await this.#writeSeries(staged);
+    const labelIndices = file.length;
+    const stagedPostings = await this.#writeLabelIndices();
+    const postings = file.length;
+    pad(file.tail, LIST_ALIGN);
+    const allOffset = file.length;
+    await this.#copySection(this.#seriesCount, this.#refs);
+    const listsOffset = file.length;
+    await this.#copy(stagedPostings.lists);
+    const labelIndicesTable = file.length;
+    this.#writeLabelIndicesTable(stagedPostings);
+    const postingsTable = file.length;
+    await this.#writePostingsTable(stagedPostings, allOffset, listsOffset);
+    const fingerprintOffsets = file.length;
+    writeSection(file.tail, () => {
+      file.tail.u32(Math.ceil(this.#seriesCount / FINGERPRINT_STEP));
+      file.tail.raw(this.#fingerprints.view());
+    });
+    const offsets = { symbols, series, labelIndices, labelIndicesTable, postings, postingsTable };
+    writeToc(file.tail, { ...offsets, fingerprintOffsets, ...this.#bounds });
+    file.commit();
+    for (const rank of this.#ranks) this.#sorted.symbolNumbers[rank] = 0;
+    return { file, series: this.#seriesCount, chunks: this.#chunkCount };
+  }
+
+  /** Stages series as in the file, but with ranks for symbols. Then it numbers those symbols. */
+  async #stageSeries(group: number): Promise<ScratchBuffer> {
+    const { scratch, version, pause } = this.#options;
+    const { symbolNumbers } = this.#sorted;
+    const staged = scratch.createBuffer();
+    const chunkLists = new ChunkListWriter(version);
+    const body = new ByteWriter();
+    const usedRanks: number[] = [];
+    for (const { fingerprintHigh, fingerprintLow, ranks, chunks } of this.#sorted.read(group)) {
+      body.reset();
+      body.u32(fingerprintHigh);
+      body.u32(fingerprintLow);
+      body.uvarint(ranks.length / 2);
+      for (const rank of ranks) {
+        if (symbolNumbers[rank] === 0) usedRanks.push(rank);
+        symbolNumbers[rank] = 1;
+        body.uvarint(rank);
+      }
+      chunkLists.write(body, chunks);
+      extendBounds(this.#bounds, chunks);
+      staged.tail.uvarint(body.size);
+      staged.append(body.view());
+      this.#chunkCount += chunks.count;
+      if (++this.#seriesCount % ITEMS_PER_PAUSE === 0) await pause?.();
+    }
+    this.#ranks = new Uint32Array(usedRanks).sort();
+    for (let symbol = 0; symbol < this.#ranks.length; symbol++)
+      symbolNumbers[this.#ranks[symbol]!] = symbol;
+    return staged;
+  }
+
+  async #writeSymbols(): Promise<void> {
+    const texts = this.#options.scratch.createBuffer();
+    for (let symbol = 0; symbol < this.#ranks.length; symbol++) {
+      this.#writeSymbol(texts.tail, symbol);
+      texts.commit();
+      if (symbol % ITEMS_PER_PAUSE === 0) await this.#options.pause?.();
+    }
+    await this.#copySection(this.#ranks.length, texts);
+  }
+
+  async #writeSeries(staged: ScratchBuffer): Promise<void> {
+    const file = this.#file;
+    const { symbolNumbers } = this.#sorted;
+    const window = new ByteWindow(staged.contents);
+    const body = new ByteWriter();
+    for (let ordinal = 0; ordinal < this.#seriesCount; ordinal++) {
+      pad(file.tail, SERIES_ALIGN);
+      const reference = file.length / SERIES_ALIGN;
+      const size = window.uvarintAt(window.position);
+      const cursor = window.seek(window.position, size);
+      const end = cursor.offset + size;
+      body.reset();
+      body.u32(cursor.u32());
+      body.u32(cursor.u32());
+      if (ordinal % FINGERPRINT_STEP === 0) {
+        this.#fingerprints.size64(reference);
+        this.#fingerprints.raw(body.view());
+      }
+      const labelCount = cursor.uvarint();
+      body.uvarint(labelCount);
+      for (let label = 0; label < labelCount; label++) {
+        const name = symbolNumbers[cursor.uvarint()]!;
+        const value = symbolNumbers[cursor.uvarint()]!;
+        body.uvarint(name);
+        body.uvarint(value);
+        this.#postings.add(name, value, reference);
+      }
+      body.slice(cursor.bytes, cursor.offset, end);
+      cursor.offset = end;
+      writeSeriesBody(file.tail, body.view());
+      file.commit();
+      this.#refs.tail.u32(reference);
+      this.#refs.commit();
+      if (ordinal % ITEMS_PER_PAUSE === 0) await this.#options.pause?.();
+    }
+    staged.close();
+  }
+
+  /** Writes the values of each label name, and stages the postings lists that follow them. */
+  async #writeLabelIndices(): Promise<StagedPostings> {
+    const { scratch, pause } = this.#options;
+    const file = this.#file;
+    const lists = scratch.createBuffer();
+    const pairs = scratch.createBuffer();
+    const names: [symbol: number, offset: number][] = [];
+    const values = new ByteWriter();
+    const endName = () => {
+      writeSection(file.tail, () => {
+        file.tail.u32(LABEL_INDEX_KEYS);
+        file.tail.u32(values.size / 4);
+        file.tail.raw(values.view());
+      });
+      file.commit();
+      values.reset();
+    };
+    let pairCount = 0;
+    for (const { name, value, refs } of this.#postings.sorted()) {
+      if (name !== names.at(-1)?.[0]) {
+        if (names.length > 0) endName();
+        pad(file.tail, LIST_ALIGN);
+        names.push([name, file.length]);
+      }
+      values.u32(value);
+      pairs.tail.uvarint(name);
+      pairs.tail.uvarint(value);
+      pairs.tail.uvarint(lists.length);
+      pairs.commit();
+      // The size of a list is a multiple of its alignment, so none needs padding.
+      const out = lists.tail;
+      writeSection(out, () => {
+        out.u32(refs.length);
+        for (const reference of refs) out.u32(reference);
+      });
+      lists.commit();
+      if (++pairCount % ITEMS_PER_PAUSE === 0) await pause?.();
+    }
+    if (names.length > 0) endName();
+    return { lists, pairs, pairCount, names };
+  }
+
+  #writeLabelIndicesTable({ names }: StagedPostings): void {
+    const out = this.#file.tail;
+    writeSection(out, () => {
+      out.u32(names.length);
+      for (const [name, offset] of names) {
+        out.uvarint(LABEL_INDEX_KEYS);
+        this.#writeSymbol(out, name);
+        out.uvarint(offset);
+      }
+    });
+  }
+
+  async #writePostingsTable(
+    { pairs, pairCount }: StagedPostings,
+    allOffset: number,
+    listsOffset: number,
+  ): Promise<void> {
+    const entries = this.#options.scratch.createBuffer();
+    // The first entry has an empty name and value, and points to the list of all series.
+    entries.tail.uvarint(POSTINGS_KEYS);
+    entries.tail.string("");
+    entries.tail.string("");
+    entries.tail.uvarint(allOffset);
+    const window = new ByteWindow(pairs.contents);
+    const readNumber = () => window.uvarintAt(window.position);
+    const nameText = new ByteWriter();
+    for (let pair = 0, previousName = -1; pair < pairCount; pair++) {
+      const name = readNumber();
+      if (name !== previousName) {
+        nameText.reset();
+        this.#writeSymbol(nameText, (previousName = name));
+      }
+      entries.tail.uvarint(POSTINGS_KEYS);
+      entries.tail.append(nameText);
+      this.#writeSymbol(entries.tail, readNumber());
+      entries.tail.uvarint(listsOffset + readNumber());
+      entries.commit();
+      if (pair % ITEMS_PER_PAUSE === 0) await this.#options.pause?.();
+    }
+    pairs.close();
+    await this.#copySection(pairCount + 1, entries);
+  }
+
+  #writeSymbol(out: ByteWriter, symbol: number): void {
+    this.#sorted.writeSymbol(out, this.#ranks[symbol]!);
+  }
+
+  /** Writes a section whose payload is a count and the staged items. */
+  async #copySection(count: number, items: ScratchBuffer): Promise<void> {
+    const out = this.#file.tail;
+    out.u32(4 + items.length);
+    out.u32(count);
+    const checksum = await this.#copy(items, crc32c(out.view(out.size - 4)));
+    this.#file.tail.u32(checksum);
+  }
+
+  /** Moves staged bytes to the file. Returns `checksum`, continued over them. */
+  async #copy(staged: ScratchBuffer, checksum = 0): Promise<number> {
+    for (const piece of new ByteWindow(staged.contents).pieces()) {
+      checksum = crc32c(piece, 0, piece.length, checksum);
+      this.#file.append(piece);
+      await this.#options.pause?.();
+    }
+    staged.close();
+    return checksum;
+  }
 }

@@ -144,7 +144,7 @@ function encodeSeriesKey(pairIds: Uint32Array): string {
  * Orders series by fingerprint, then by labels. Comparing `sortKey` first
  * usually saves comparing bigints.
  */
-export function compareSeries(a: PendingSeries, b: PendingSeries): number {
+function compareSeries(a: PendingSeries, b: PendingSeries): number {
   if (a.sortKey !== b.sortKey) return a.sortKey - b.sortKey;
   if (a.fingerprint !== b.fingerprint) return a.fingerprint < b.fingerprint ? -1 : 1;
   const size = Math.min(a.pairs.length, b.pairs.length);

@@ -3,19 +3,22 @@
  * bucket whose listings lag behind writes, and processes whose I/O can fail, stall or end in a
  * kill. One seed determines every fault.
  */
+
 import { StoreUnreachable, Unavailable } from "../../../core/model/errors.ts";
 import { msToNs } from "../../../core/model/time.ts";
 import { type Logger, NOOP_LOGGER } from "../../../core/ports/logger.ts";
-import type {
-  CallOptions,
-  Folders,
-  ObjectInfo,
-  ObjectStore,
+import {
+  type CallOptions,
+  type Folders,
+  type ObjectInfo,
+  type ObjectStore,
+  readWhole,
 } from "../../../core/ports/object-store.ts";
 import type { WalDisk } from "../../../core/ports/wal-disk.ts";
 import { SimClock } from "../../../core/sim/clock.ts";
 import { MemberClock } from "../../../core/sim/member-clock.ts";
 import { Random } from "../../../core/sim/random.ts";
+import { SimScratchDisk } from "../../../core/sim/scratch-disk.ts";
 
 export const MINUTE_MS = 60_000;
 export const HOUR_MS = 60 * MINUTE_MS;
@@ -23,6 +26,7 @@ export const INDEX_PREFIX = "index/";
 /** Shortly before midnight, so that a new daily index table begins during the run. */
 const START_MS = Date.UTC(2024, 0, 10, 23, 45);
 const SLOW_REQUEST_MS = 4000;
+const SPILLS_PER_BUCKET_WRITE = 4;
 
 export interface FaultRates {
   /** The probability of a kill before and after each write. */
@@ -47,10 +51,20 @@ export const NO_FAULTS: FaultRates = {
 export class SimEnvironment {
   readonly clock = new SimClock(msToNs(START_MS), () => new Promise((done) => setImmediate(done)));
   readonly random: Random;
+  /** Keeps the number of spills from changing the other faults of a seed. */
+  readonly spillRandom: Random;
   readonly bucket = new LaggingBucket(this);
   /** What processes find at the address of the bucket. Undefined does not respond. */
   mounted: LaggingBucket | undefined = this.bucket;
-  readonly counts = { requests: 0, failedRequests: 0, kills: 0, staleListings: 0 };
+  readonly counts = {
+    requests: 0,
+    failedRequests: 0,
+    kills: 0,
+    staleListings: 0,
+    spills: 0,
+    failedSpills: 0,
+    killsInSpills: 0,
+  };
   readonly trace: ((text: string) => void) | undefined;
   faults = NO_FAULTS;
   /** A request that always fails, as `METHOD key`. */
@@ -58,6 +72,7 @@ export class SimEnvironment {
 
   constructor(seed: number, print?: (line: string) => void) {
     this.random = new Random(seed);
+    this.spillRandom = new Random(seed + 1);
     this.trace = print && ((text) => print(`${this.time} ${text}`));
   }
 
@@ -94,14 +109,14 @@ export class LaggingBucket {
   }
 
   readonly measureDisk = async () =>
-    this.disk && { total: this.disk.totalBytes, free: this.#freeBytes() };
+    this.disk && { total: this.disk.totalBytes, free: this.freeBytes() };
 
-  #freeBytes(): number {
+  freeBytes(): number {
     return this.disk ? this.disk.totalBytes - this.usedBytes(this.disk.prefix) : Infinity;
   }
 
   put(key: string, bytes: Uint8Array): void {
-    if (key.startsWith(this.disk?.prefix ?? "") && bytes.length > this.#freeBytes())
+    if (key.startsWith(this.disk?.prefix ?? "") && bytes.length > this.freeBytes())
       throw new Unavailable(`ENOSPC for ${key}`);
     const modifiedMs = this.#env.clock.nowMs();
     const existing = this.objects.has(key) ? this.#entries.get(key) : undefined;
@@ -225,7 +240,7 @@ export class SimProcess {
       put: (key, bytes, options) =>
         request("PUT", key, options, (bucket) => {
           if (options?.ifAbsent && bucket.objects.has(key)) return false;
-          bucket.put(key, bytes);
+          bucket.put(key, readWhole(bytes));
           return true;
         }),
       delete: (key, options) => request("DELETE", key, options, (bucket) => bucket.delete(key)),
@@ -236,6 +251,25 @@ export class SimProcess {
         yield* listed.filter(({ key }) => key > (options?.startAfter ?? ""));
       },
     };
+  }
+
+  /** Returns a disk to which every batch spills. It can be full, and a write can end in a kill. */
+  scratchDisk(): SimScratchDisk {
+    const { spillRandom, counts, bucket } = this.#env;
+    const disk = new SimScratchDisk(spillRandom.pick([16, 64, 256]));
+    disk.beforeWrite = (bytes) => {
+      if (!this.#isAlive) return;
+      const { killChance, failureChance } = this.faults ?? this.#env.faults;
+      counts.spills++;
+      if (spillRandom.chance(killChance / SPILLS_PER_BUCKET_WRITE)) {
+        counts.killsInSpills++;
+        this.kill();
+      }
+      if (bytes <= bucket.freeBytes() && !spillRandom.chance(failureChance)) return;
+      counts.failedSpills++;
+      throw new Error("ENOSPC");
+    };
+    return disk;
   }
 
   /** Wraps a disk so that the process may be killed before each modification. */

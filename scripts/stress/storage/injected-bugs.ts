@@ -6,6 +6,7 @@
 import { StoreBinding } from "../../../core/ingest/ingester/store-binding.ts";
 import { fromUtf8 } from "../../../core/lib/bytes/text.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
+import { readWhole } from "../../../core/ports/object-store.ts";
 import { patch } from "../../../core/server/roles/testing/patch.ts";
 import { parseChunkKey } from "../../../core/storage/chunk/keys.ts";
 import { ChunkReplacement } from "../../../core/storage/compactor/chunk-replacement.ts";
@@ -111,7 +112,7 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
         patch(ConsistentListingStore.prototype, {
           async put(key, bytes, options) {
             const keepsAll =
-              key === RETENTION_POLICY_KEY && fromUtf8(bytes).includes('"periodMs":0');
+              key === RETENTION_POLICY_KEY && fromUtf8(readWhole(bytes)).includes('"periodMs":0');
             return keepsAll || (await put.call(this, key, bytes, options));
           },
         }),

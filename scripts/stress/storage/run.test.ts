@@ -29,6 +29,7 @@ for (const [seed, topology] of (["single", "cron", "cluster", "replicated"] as c
       "deletes",
       "expired",
       "kills",
+      "spills",
       "staleListings",
     ])
       assert.ok(counts[name]! > 0, `the run had no ${name}`);

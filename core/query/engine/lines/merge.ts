@@ -6,8 +6,8 @@
 
 import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import type { Pacer } from "../../../lib/concurrency/pacer.ts";
+import { Heap } from "../../../lib/spill/heap.ts";
 import type { Direction } from "../../../ports/query-service.ts";
-import { Heap } from "../operators/heap.ts";
 import type { Cutoff } from "../spans/scan-request.ts";
 
 /** Items in merge order. Each is materialized only when it is taken. */

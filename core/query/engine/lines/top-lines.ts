@@ -3,12 +3,12 @@
  * `sort by ms desc | first 10` holds ten lines, however many it reads.
  */
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
+import { Heap } from "../../../lib/spill/heap.ts";
 import type { LabelSet } from "../../../logql/stages/label-set.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import type { ExtensionStage } from "../../../logql/syntax/ast-stages.ts";
 import { compareBigInts } from "../../../model/bigints.ts";
 import { sortCooperatively } from "../operators/cooperative-sort.ts";
-import { Heap } from "../operators/heap.ts";
 import { LinePipeline } from "../operators/pipeline.ts";
 import { compareSortValues, type SortKey, type SortValue, sortValues } from "./global-stages.ts";
 import {

@@ -4,6 +4,7 @@
  */
 import { compareText } from "../../../lib/bytes/text.ts";
 import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
+import { Heap } from "../../../lib/spill/heap.ts";
 import { DistinctCount } from "../../../lib/text/distinct-count.ts";
 import type { Labels } from "../../../model/labels.ts";
 import { getOrInsert } from "../../../model/maps.ts";
@@ -14,7 +15,6 @@ import {
   type TopValues,
   type ValueCount,
 } from "../../../ports/counts.ts";
-import { Heap } from "./heap.ts";
 
 /** The maximum number of fields that `field_counts` reports. */
 export const MAX_COUNTED_FIELDS = 1000;

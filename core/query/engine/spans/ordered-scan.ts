@@ -9,10 +9,10 @@
 
 import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
+import { Heap } from "../../../lib/spill/heap.ts";
 import { compareBigInts } from "../../../model/bigints.ts";
 import { EMPTY_BLOCK, type StreamId } from "../../../model/block.ts";
 import type { Span, StoredSpan } from "../../../ports/log-source.ts";
-import { Heap } from "../operators/heap.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import { FETCH_BOUNDS, type FetchBounds, isBeyondPage, Prefetcher } from "./prefetch.ts";
 import {

@@ -19,12 +19,14 @@ import type { Meter } from "../../../ports/meter.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import type { RingStore } from "../../../ports/ring.ts";
 import type { RpcHandlers } from "../../../ports/rpc.ts";
+import type { ScratchDisk } from "../../../ports/scratch-disk.ts";
 import type { WalDisk } from "../../../ports/wal-disk.ts";
 import { inlineWorkers } from "../../../ports/workers.ts";
 import { runTask } from "../../../query/engine/exchange/run-task.ts";
 import type { Querier } from "../../../query/engine/querier.ts";
 import type { SimRpc } from "../../../sim/rpc.ts";
 import { SIM_SCHEMA } from "../../../sim/schema.ts";
+import { SimScratchDisk } from "../../../sim/scratch-disk.ts";
 import type { Compactor } from "../../../storage/compactor/service.ts";
 import { ActiveDeletes } from "../../../storage/deletes/active-deletes.ts";
 import {
@@ -70,6 +72,7 @@ export interface SimServerOptions {
   readonly schema?: Schema | undefined;
   readonly indexPrefix?: string | undefined;
   readonly measureDisk?: BucketOptions["measureDisk"];
+  readonly scratchDisk?: ScratchDisk;
   readonly walDisk: WalDisk;
   /** When the previous process last wrote to the WAL. */
   readonly walWrittenMs: number;
@@ -265,6 +268,7 @@ export function createSimContext(options: SimContextOptions): RoleContext {
       workers: inlineWorkers((task, signal) => runTask(task, tools, signal), 2),
       processMemory: { limit: 2 * budgetBytes, used: () => 0, collect: () => {} },
       cache: new MemoryCache(budgetBytes / 2),
+      scratchDisk: options.scratchDisk ?? new SimScratchDisk(),
     },
   );
 }

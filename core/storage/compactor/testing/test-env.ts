@@ -5,6 +5,7 @@
 
 import { crc32c } from "../../../lib/bytes/crc32c.ts";
 import { ByteWriter } from "../../../lib/bytes/writer.ts";
+import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { fingerprint } from "../../../lib/labels/fingerprint.ts";
 import { createLabels, labelValue, printLabels } from "../../../lib/labels/labels.ts";
 import { blockOf } from "../../../logql/stages/testing/blocks.ts";
@@ -21,6 +22,7 @@ import { NOOP_METER } from "../../../ports/meter.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { Random } from "../../../sim/random.ts";
+import { SimScratchDisk } from "../../../sim/scratch-disk.ts";
 import { MemoryObjectStore } from "../../../sim/store.ts";
 import { encodeChunk } from "../../chunk/builder.ts";
 import { readBlock, readTable } from "../../chunk/decode.ts";
@@ -28,7 +30,7 @@ import { type ChunkName, parseChunkKey } from "../../chunk/keys.ts";
 import { encodeObject, openObject } from "../../chunk/object.ts";
 import { BucketDeleteRequests } from "../../deletes/bucket-request-store.ts";
 import { Bucket, type SegmentSettings } from "../../store/bucket.ts";
-import { openIndexFile } from "../../store/index/stored-index.ts";
+import { isGzip, openIndexFile } from "../../store/index/stored-index.ts";
 import { TENANT_LABEL } from "../../tsdb/table.ts";
 import { MARKS_PREFIX, parseKeyTimestamp } from "../keys.ts";
 import { decodeMarks, formatChunkName } from "../marks.ts";
@@ -159,6 +161,7 @@ export class CompactorTestEnv {
       logger: NOOP_LOGGER,
       meter: NOOP_METER,
       random: new Random(7),
+      scratchDisk: new SimScratchDisk(64),
       tenantLimits: {
         forTenant: (tenant) => ({ ...DEFAULT_LIMITS, ...this.#limits.get(tenant) }),
         overridden: () => this.#limits.keys() as Iterable<Tenant>,
@@ -214,7 +217,8 @@ export class CompactorTestEnv {
   async indexedChunks(): Promise<{ name: ChunkName; key: string }[]> {
     const found = new Map<string, ChunkName>();
     for await (const { key } of this.objects.list("index/")) {
-      const reader = await openIndexFile({ key }, (await this.objects.get(key))!, CODECS);
+      const stored = (await this.objects.get(key))!;
+      const reader = await openIndexFile({ key }, stored, isGzip(stored) ? portableCodecs : CODECS);
       // A tenant's file is `index/<table>/<tenant>/<file>`. A multi-tenant file has no tenant
       // folder, so `fileName` is undefined and a label names the tenant.
       const [, , folder, fileName] = key.split("/");

@@ -1,15 +1,18 @@
 /**
  * An on-disk cache of decompressed index files, so that each is downloaded once and survives
- * restarts. Files are named `<table>/[<tenant>/]<file>.tsdb.<crc32c>`.
+ * restarts. Files are named `<table>/[<tenant>/]<file>.tsdb.<crc32c>`. A file that is too large for
+ * memory stays gzipped.
  *
  * The checksum is verified on every read, and a corrupt file is downloaded again. Disk errors are
  * logged and treated as cache misses.
  */
+
 import { crc32c } from "../../../lib/bytes/crc32c.ts";
 import { groupBy } from "../../../model/maps.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Logger } from "../../../ports/logger.ts";
 import type { CacheFolder } from "../objects/disk-cache.ts";
+import { isGzip } from "./stored-index.ts";
 
 export interface IndexCacheOptions {
   /** The cache directory. */
@@ -128,5 +131,7 @@ function tableFromPath(path: string): string {
 }
 
 function fileName(path: string, bytes: Uint8Array): string {
-  return `${path}.${crc32c(bytes).toString(16).padStart(8, "0")}`;
+  // Another seed makes releases that expect no gzipped file fetch it again.
+  const checksum = crc32c(bytes, 0, bytes.length, isGzip(bytes) ? 1 : 0);
+  return `${path}.${checksum.toString(16).padStart(8, "0")}`;
 }

@@ -5,12 +5,15 @@
  * avoids later ones.
  */
 
+import { release } from "../../../lib/bytes/release.ts";
 import { type CacheRegion, MemoryCache, type Sized } from "../../../lib/cache/cache.ts";
 import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
+import { Scratch } from "../../../lib/spill/scratch.ts";
 import type { SchemaVersion } from "../../../model/schema.ts";
 import { type Codecs, ENCODINGS } from "../../../ports/codecs.ts";
 import type { Logger } from "../../../ports/logger.ts";
 import { type Meter, NOOP_METER } from "../../../ports/meter.ts";
+import type { ScratchDisk } from "../../../ports/scratch-disk.ts";
 import { IndexReader } from "../../tsdb/reader.ts";
 import { GZIP_SUFFIX, isBoltKey, parseIndexKey, TENANT_LABEL } from "../../tsdb/table.ts";
 import { countOutcome } from "../metered.ts";
@@ -25,7 +28,7 @@ import {
   type ListingsOptions,
 } from "./listings.ts";
 import { OpenIndex } from "./open-index.ts";
-import { fetchStoredIndex } from "./stored-index.ts";
+import { fetchStoredIndex, isGzip } from "./stored-index.ts";
 
 /** Files that one query or sync requests at once. */
 export const CONCURRENT_FETCHES = 16;
@@ -33,6 +36,15 @@ export const CONCURRENT_FETCHES = 16;
 export const CONCURRENT_LISTINGS = 64;
 /** Default limit of open files: their decompressed bytes and decoded series. */
 const DEFAULT_READERS_BYTES = 256 << 20;
+/**
+ * A file stays on disk if it exceeds one of these shares: of the limit of open files, or of the
+ * process's budget. In memory, its decoded tables would add more than half as much again.
+ */
+const MAX_SHARE_OF_READERS = 1 / 2;
+const MAX_SHARE_OF_BUDGET = 1 / 6;
+const SPILL_BUFFER_BYTES = 1 << 20;
+/** The memory for the series that a file on disk keeps decoded. */
+const DECODED_BYTES_ON_DISK = 16 << 20;
 /** The timeout, poll interval and consecutive failure limit of `waitUntilListed`. */
 const LISTING_TIMEOUT_MS = 60_000;
 const LISTING_POLL_MS = 1000;
@@ -44,6 +56,8 @@ export interface IndexCacheSettings extends Pick<ListingsOptions, "flushCoverage
   /** The memory limit for open index files. */
   readonly readersBytes?: number;
   readonly cache?: IndexCache;
+  /** Holds the open files that are too large for memory. */
+  readonly scratchDisk?: ScratchDisk;
   /** Called with the gzipped file once the bucket has it. Must not reject. */
   readonly onUpload?: (table: string, name: string, stored: Uint8Array) => Promise<void>;
 }
@@ -221,15 +235,23 @@ export class IndexFiles {
     return path.endsWith(".tsdb") ? path : `${path}.tsdb`;
   }
 
-  /** Fetches a file from the bucket and puts it into the disk cache. */
-  download(key: string): Promise<IndexReader | undefined> {
+  /**
+   * Fetches a file from the bucket and puts it into the disk cache. `cached` is the stored object,
+   * if that cache already has it.
+   */
+  download(key: string, cached?: Uint8Array): Promise<IndexReader | undefined> {
     return this.#memory
       .createReservation("index_downloads")
-      .use((memory) => this.#download(key, memory));
+      .use((memory) => this.#download(key, cached, memory));
   }
 
-  async #download(key: string, memory: MemoryReservation): Promise<IndexReader | undefined> {
-    const { objects, codecs, cache, clock, prefix, logger } = this.#options;
+  async #download(
+    key: string,
+    cached: Uint8Array | undefined,
+    memory: MemoryReservation,
+  ): Promise<IndexReader | undefined> {
+    const { codecs, cache, clock, prefix, logger, scratchDisk: disk } = this.#options;
+    const objects = cached === undefined ? this.#options.objects : { get: async () => cached };
     const startMs = clock.ticksMs();
     const { table, tenant } = parseIndexKey(prefix, key) ?? {};
     // Queries share a download, so it must not fail. Without room, files are unpacked one at a time.
@@ -245,7 +267,16 @@ export class IndexFiles {
       await holder.waitQueue.wait({ isReady, onReady, lane: holder.name }, { clock, ms: Infinity });
     };
     const onFetched = (bytes: number) => memory.forceReserve(bytes);
-    const deps = { objects, codecs, onFetched, beforeDecompress };
+    const spill = disk && {
+      maxBytes: Math.min(
+        MAX_SHARE_OF_READERS * this.#readers.maxBytes,
+        MAX_SHARE_OF_BUDGET * memory.holder.maxBytes,
+      ),
+      // Queries may use the file after its eviction, so the garbage collector closes it.
+      createBuffer: () =>
+        new Scratch({ disk, memory, bufferBytes: SPILL_BUFFER_BYTES }).createBuffer(),
+    };
+    const deps = { objects, codecs, onFetched, beforeDecompress, spill };
     const found = await fetchStoredIndex({ key, tenant }, deps).finally(() => {
       if (isUnpacking) this.#unpackingFiles--;
     });
@@ -253,28 +284,35 @@ export class IndexFiles {
       this.#listings.markDeleted(key, `${prefix}${table}/`);
       return undefined;
     }
-    memory.resize(found.stored.length + found.bytes.length);
-    logger?.log(cache === undefined ? "debug" : "info", "downloaded file", {
+    const { bytes, stored } = found;
+    const isInMemory = bytes instanceof Uint8Array;
+    memory.resize(stored.length + (isInMemory ? bytes.length : bytes.heldBytes));
+    logger?.log(cache === undefined || cached !== undefined ? "debug" : "info", "downloaded file", {
       "table-name": table,
       file: key,
-      bytes: found.stored.length,
+      bytes: stored.length,
       duration: `${Math.round(clock.ticksMs() - startMs)}ms`,
     });
     // Open the file before caching it, so that a corrupt download is never cached.
-    const reader = IndexReader.open(found.bytes);
-    await cache?.put(this.cachePath(key), found.bytes);
+    const reader = IndexReader.open(bytes);
+    await cache?.put(this.cachePath(key), isInMemory ? bytes : stored);
+    if (!isInMemory) release(stored);
     return reader;
   }
 
   async #read(key: string): Promise<Sized<OpenIndex> | undefined> {
     const { cache, prefix } = this.#options;
     const cached = await cache?.get(this.cachePath(key));
-    const reader = cached ? IndexReader.open(cached) : await this.download(key);
+    const reader =
+      cached && !isGzip(cached) ? IndexReader.open(cached) : await this.download(key, cached);
     if (reader === undefined) return undefined;
     const isMultiTenant = parseIndexKey(prefix, key)?.tenant === undefined;
     const value = new OpenIndex(reader, {
       isMultiTenant,
-      maxBytes: this.#readers.maxBytes,
+      maxBytes: Math.min(
+        this.#readers.maxBytes,
+        reader.isOnDisk ? reader.heldBytes + DECODED_BYTES_ON_DISK : Infinity,
+      ),
     });
     return { value, bytes: value.bytes };
   }

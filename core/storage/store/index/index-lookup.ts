@@ -32,7 +32,7 @@ import { asUnreadableError, warnUnreadable } from "../unreadable.ts";
 import { CONCURRENT_FETCHES, CONCURRENT_LISTINGS, type IndexFiles } from "./index-files.ts";
 import type { IndexHead } from "./index-head.ts";
 import type { Lag } from "./listings.ts";
-import type { IndexSelect, OpenIndex } from "./open-index.ts";
+import type { IndexSelect, OpenIndex, StreamFilter } from "./open-index.ts";
 import type { ReplacementTracker } from "./replacement-tracker.ts";
 
 /** A table that keeps changing during a lookup is listed at most this many times. */
@@ -75,6 +75,7 @@ export interface SeriesSelect extends Select {
   readonly onDays?: (days: number[]) => void;
   /** Receives up to one matching chunk of each file, as soon as that file has been searched. */
   readonly onSample?: (fingerprint: bigint, ref: ChunkRef) => void;
+  readonly filter?: StreamFilter;
 }
 
 const findSeries: Visit = (file, query, found) => file.find(query, found);
@@ -132,13 +133,27 @@ export class Indexes {
   async labelValues(select: Select, name: string): Promise<string[]> {
     if (name === TENANT_LABEL) return [];
     const lists: string[][] = [];
-    const found = await this.#find(select, "labels", (file, query, series) => {
-      if (!file.isWithin(query)) return file.find(query, series);
-      const values = file.reader.labelValues(name, file.matchers(query));
-      select.memory?.reserve(LISTED_ITEM_BYTES * values.length);
-      lists.push(values);
+    const values = new Set<string>();
+    const addValues = (series: readonly IndexedSeries[]) => {
+      const countBefore = values.size;
+      for (const { stream } of series) values.add(labelValue(stream.labels, name));
+      select.memory?.reserve(LISTED_ITEM_BYTES * (values.size - countBefore));
+    };
+    const unflushed = await this.#find(select, "labels", (file, query) => {
+      if (file.isWithin(query)) {
+        const list = file.reader.labelValues(name, file.matchers(query));
+        select.memory?.reserve(LISTED_ITEM_BYTES * list.length);
+        lists.push(list);
+        return false;
+      }
+      let hasFound = false;
+      for (const block of file.findInBlocks(query)) {
+        addValues(block);
+        hasFound ||= block.length > 0;
+      }
+      return hasFound;
     });
-    const values = new Set(found.map(({ stream }) => labelValue(stream.labels, name)));
+    addValues(unflushed);
     return mergeSortedStrings([...lists, sortByBytes([...values])]).filter((value) => value !== "");
   }
 
@@ -149,7 +164,8 @@ export class Indexes {
     visit = findSeries,
   ): Promise<IndexedSeries[]> {
     const matchers = select.matchers.map(compileMatcher);
-    const exactQuery = { ...indexWindow(select), tenant: select.tenant, matchers };
+    const { tenant, memory, filter } = select;
+    const exactQuery = { ...indexWindow(select), tenant, matchers, memory, filter };
     // Read the head first. A chunk that is flushed from it in the meantime is then found in the
     // files.
     const unflushed = select.uploadedOnly ? [] : this.#options.head.find(exactQuery);

@@ -64,7 +64,7 @@ export async function takeOverBoltIndex(deps: TakeoverDeps, codecs: Codecs): Pro
   );
 }
 
-type Upload = { name: string; reader: IndexReader; compressed?: Uint8Array };
+type Upload = { name: string; reader: IndexReader<Uint8Array>; compressed?: Uint8Array };
 
 /**
  * Uploads files and returns their number. An uploaded file is deleted unless it is kept as a local

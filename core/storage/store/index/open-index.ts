@@ -5,16 +5,27 @@
 
 import type { Sized } from "../../../lib/cache/cache.ts";
 import { type CompiledMatcher, printMatchers } from "../../../lib/labels/matcher.ts";
+import { checkPassSize, hashLabels32, isInPass } from "../../../lib/labels/stream-pass.ts";
 import { Corrupt } from "../../../model/errors.ts";
 import type { Tenant } from "../../../model/tenant.ts";
+import type { Select } from "../../../ports/log-source.ts";
 import { UNBOUNDED_WINDOW, type Window } from "../../tsdb/chunk-list.ts";
 import type { IndexReader } from "../../tsdb/reader.ts";
 import type { IndexedSeries, SeriesCache } from "../../tsdb/series-cache.ts";
-import { TENANT_LABEL, tenantMatcher } from "../../tsdb/table.ts";
+import { TENANT_LABEL, tenantMatcher, withoutTenant } from "../../tsdb/table.ts";
 
 export interface IndexSelect extends Window {
   readonly tenant: Tenant;
   readonly matchers: readonly CompiledMatcher[];
+  /** Is charged for the series of a file on disk, which are mostly decoded for one query. */
+  readonly memory?: Select["memory"];
+  /** Lets a file on disk leave out the streams that the caller would discard. */
+  readonly filter?: StreamFilter | undefined;
+}
+
+export interface StreamFilter extends Pick<Select, "wants" | "pass"> {
+  /** Receives the number of chunks of wanted streams that were left to other passes. */
+  onOtherPasses(chunks: number): void;
 }
 
 /**
@@ -23,8 +34,12 @@ export interface IndexSelect extends Window {
  */
 const MAX_SELECTIONS = 8;
 const MAX_SELECTION_SERIES = 50_000;
+const MAX_SELECTION_SERIES_ON_DISK = 5000;
 /** The memory of a selection for each chunk, with the chunk's location in a segment. */
 const SELECTED_CHUNK_BYTES = 64;
+/** The memory of a label that a file on disk has decoded, without its value's characters. */
+const DECODED_LABEL_BYTES = 64;
+const SERIES_PER_BLOCK = 1024;
 
 export class OpenIndex {
   readonly reader: IndexReader;
@@ -70,7 +85,58 @@ export class OpenIndex {
    * found so far.
    */
   find(select: IndexSelect, found: IndexedSeries[]): void {
-    this.#series.read(this.reader.select(this.matchers(select)), select, found);
+    if (!this.reader.isOnDisk) {
+      this.#series.read(this.reader.select(this.matchers(select)), select, found);
+      return;
+    }
+    for (const block of this.findInBlocks(select)) {
+      let bytes = 0;
+      for (const { stream } of block)
+        for (const [, value] of stream.labels) bytes += DECODED_LABEL_BYTES + value.length;
+      select.memory?.reserve(bytes);
+      found.push(...block);
+    }
+  }
+
+  /** Like `find`, for callers that need not hold all series at once. */
+  *findInBlocks(select: IndexSelect): Generator<IndexedSeries[]> {
+    const { filter } = select;
+    const refs =
+      filter !== undefined && this.reader.isOnDisk
+        ? this.#selectFiltered(select, filter)
+        : this.reader.select(this.matchers(select));
+    for (let first = 0; first < refs.length; first += SERIES_PER_BLOCK) {
+      const block: IndexedSeries[] = [];
+      // If the file is corrupt, the series before the error are still yielded.
+      let failure: { error: unknown } | undefined;
+      try {
+        this.#series.read(refs.subarray(first, first + SERIES_PER_BLOCK), select, block);
+      } catch (error) {
+        failure = { error };
+      }
+      yield block;
+      if (failure !== undefined) throw failure.error;
+    }
+  }
+
+  /** Seldom decodes labels. Throws TooManyStreams if this file alone overfills the pass. */
+  #selectFiltered(select: IndexSelect, { wants, pass, onOtherPasses }: StreamFilter): Uint32Array {
+    const refs: number[] = [];
+    for (const cursor of this.reader.walk(this.matchers(select))) {
+      const chunks = cursor.chunks(select).length;
+      const { isMultiTenant } = this;
+      const stream = {
+        fingerprint: cursor.fingerprint,
+        get labels() {
+          return isMultiTenant ? withoutTenant(cursor.labels()) : cursor.labels();
+        },
+      };
+      if (chunks === 0 || wants?.(stream) === false) continue;
+      if (isInPass(hashLabels32(stream), pass)) refs.push(cursor.reference);
+      else onOtherPasses(chunks);
+    }
+    checkPassSize(refs.length, pass);
+    return Uint32Array.from(refs);
   }
 
   /**
@@ -97,10 +163,11 @@ export class OpenIndex {
 
   #readSelection(select: IndexSelect): Sized<readonly IndexedSeries[]> | undefined {
     if (this.bytes >= this.#maxBytes) return undefined;
+    const maxSeries = this.reader.isOnDisk ? MAX_SELECTION_SERIES_ON_DISK : MAX_SELECTION_SERIES;
     const series: IndexedSeries[] = [];
     try {
       const refs = this.reader.select(this.matchers(select));
-      if (refs.length > MAX_SELECTION_SERIES) return undefined;
+      if (refs.length > maxSeries) return undefined;
       this.#series.read(refs, UNBOUNDED_WINDOW, series);
     } catch (error) {
       // `find` reports the damage, and returns the series before it.
@@ -126,14 +193,11 @@ export class OpenIndex {
       for (const name of missing) names.add(name);
       return;
     }
-    const found: IndexedSeries[] = [];
-    // If the file is corrupt, the names from the series read before the error are still added.
-    try {
-      if (missing.size > 0) this.find(select, found);
-    } finally {
-      for (const { stream } of found) {
+    if (missing.size === 0) return;
+    for (const block of this.findInBlocks(select)) {
+      for (const { stream } of block) {
         for (const label of stream.labels) if (missing.delete(label[0])) names.add(label[0]);
-        if (missing.size === 0) break;
+        if (missing.size === 0) return;
       }
     }
   }

@@ -4,10 +4,11 @@
  */
 
 import { gunzipStream } from "../../../lib/compress/deflate.ts";
-import { Corrupt } from "../../../model/errors.ts";
+import type { ScratchBuffer } from "../../../lib/spill/scratch.ts";
+import { Corrupt, TooLarge, Unavailable } from "../../../model/errors.ts";
 import { isBolt, type SchemaVersion } from "../../../model/schema.ts";
 import { type Codecs, ENCODINGS } from "../../../ports/codecs.ts";
-import type { CallOptions, ObjectStore } from "../../../ports/object-store.ts";
+import { type CallOptions, type ObjectStore, readPieces } from "../../../ports/object-store.ts";
 import { readBoltIndex } from "../../boltdb/read-index.ts";
 import type { ByteSource } from "../../boltdb/scan-pages.ts";
 import { type BoltTable, writeBoltIndex } from "../../boltdb/write-index.ts";
@@ -30,7 +31,7 @@ export interface StoredIndexRef {
   readonly isBolt?: boolean;
 }
 
-export interface StoredIndexDeps {
+export interface StoredIndexDeps<Spilled extends ScratchBuffer = never> {
   readonly objects: Pick<ObjectStore, "get">;
   readonly codecs: Codecs;
   readonly signal?: AbortSignal | undefined;
@@ -38,34 +39,86 @@ export interface StoredIndexDeps {
   readonly onFetched?: (storedBytes: number) => void;
   /** Called before a TSDB file is decompressed, if its gzip trailer states a plausible size. */
   readonly beforeDecompress?: (expectedBytes: number) => Promise<void>;
+  /** A gzipped TSDB file of more than `maxBytes` is decompressed into a buffer on the local disk. */
+  readonly spill?: { readonly maxBytes: number; createBuffer(): Spilled } | undefined;
+  /** With `spill`, so is a file whose object has at least this size. It is fetched in such ranges. */
+  readonly rangeBytes?: number | undefined;
 }
 
-export interface StoredIndex {
+export interface StoredIndex<Spilled extends ScratchBuffer = never> {
   /** The TSDB bytes, owned by the caller. */
-  readonly bytes: Uint8Array;
-  /** The stored object, or only the first range of a large BoltDB file. */
+  readonly bytes: Uint8Array | Spilled;
+  /** The stored object, or only the first of its ranges. */
   readonly stored: Uint8Array;
   /** The schema of a BoltDB file's entries; undefined for TSDB. */
   readonly schema?: SchemaVersion;
 }
 
 /** Returns undefined if the object is missing. Throws Corrupt if it cannot be decoded. */
-export async function fetchStoredIndex(
+export async function fetchStoredIndex<Spilled extends ScratchBuffer = never>(
   file: StoredIndexRef,
-  deps: StoredIndexDeps,
-): Promise<StoredIndex | undefined> {
-  const { objects, codecs, signal } = deps;
+  deps: StoredIndexDeps<Spilled>,
+): Promise<StoredIndex<Spilled> | undefined> {
+  const { objects, codecs, signal, spill } = deps;
   const callOptions = signal === undefined ? {} : { signal };
   if (file.isBolt ?? isBoltKey(file.key)) return await fetchBolt(file, deps, callOptions);
-  const stored = await objects.get(file.key, callOptions);
+  const size = file.key.endsWith(GZIP_SUFFIX) && spill ? deps.rangeBytes : undefined;
+  const readRange = (offset: number) =>
+    objects.get(file.key, { ...callOptions, ...(size && { range: { offset, size } }) });
+  let stored = await readRange(0);
+  if (stored !== undefined && stored.length === size) {
+    if (isGzip(stored)) {
+      const pieces = readRanges(file.key, stored, readRange);
+      return { bytes: await gunzipInto(spill!.createBuffer(), pieces, signal), stored };
+    }
+    stored = await objects.get(file.key, callOptions);
+  }
   if (stored === undefined) return undefined;
   deps.onFetched?.(stored.length);
   if (!file.key.endsWith(GZIP_SUFFIX)) return { bytes: stored, stored };
   const expectedBytes = readGzipSize(stored);
+  if (spill !== undefined && isGzip(stored) && expectedBytes > spill.maxBytes)
+    return { bytes: await gunzipInto(spill.createBuffer(), readPieces(stored), signal), stored };
   if (expectedBytes <= MAX_PLAUSIBLE_RATIO * stored.length)
     await deps.beforeDecompress?.(expectedBytes);
   const bytes = await codecs.decompress(ENCODINGS.gzip, stored, { maxBytes: MAX_INDEX_SIZE });
   return { bytes, stored };
+}
+
+/** Yields `first`, and further ranges of its size up to the end of the object. */
+async function* readRanges(
+  key: string,
+  first: Uint8Array,
+  readRange: (offset: number) => Promise<Uint8Array | undefined>,
+): AsyncGenerator<Uint8Array> {
+  yield first;
+  for (let offset = first.length; ; offset += first.length) {
+    const piece = await readRange(offset);
+    // Otherwise the file would seem to be truncated.
+    if (piece === undefined)
+      throw new Unavailable(`index file ${key} was removed while it was read`);
+    if (piece.length > 0) yield piece;
+    if (piece.length < first.length) return;
+  }
+}
+
+async function gunzipInto<Buffer extends ScratchBuffer>(
+  buffer: Buffer,
+  compressed: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  signal: AbortSignal | undefined,
+): Promise<Buffer> {
+  try {
+    for await (const piece of gunzipStream(compressed)) {
+      signal?.throwIfAborted();
+      if (buffer.length + piece.length > MAX_INDEX_SIZE)
+        throw new TooLarge(`gzip data holds over ${MAX_INDEX_SIZE} bytes`);
+      buffer.append(piece);
+    }
+    return buffer;
+  } catch (error) {
+    buffer.close();
+    throw error;
+  }
 }
 
 /** Opens an index object that is already in memory. Throws Corrupt with the key in the message. */
@@ -73,7 +126,7 @@ export async function openIndexFile(
   file: StoredIndexRef,
   stored: Uint8Array,
   codecs: Codecs,
-): Promise<IndexReader> {
+): Promise<IndexReader<Uint8Array>> {
   const get: ObjectStore["get"] = async (_, { range } = {}) =>
     range === undefined ? stored : stored.subarray(range.offset, range.offset + range.size);
   try {
@@ -105,14 +158,14 @@ export function annotateIndexError(key: string, error: unknown): unknown {
 /** A large file is streamed in ranges, once for each pass of the reader. */
 async function fetchBolt(
   { key, tenant }: StoredIndexRef,
-  { objects, codecs }: StoredIndexDeps,
+  { objects, codecs }: Pick<StoredIndexDeps, "objects" | "codecs">,
   callOptions: CallOptions,
 ): Promise<StoredIndex | undefined> {
   const readRange = (offset: number) =>
     objects.get(key, { ...callOptions, range: { offset, size: RANGE_BYTES } });
   const stored = await readRange(0);
   if (stored === undefined) return undefined;
-  async function* readRanges() {
+  async function* readAll() {
     for (let piece = stored, offset = 0; piece !== undefined; piece = await readRange(offset)) {
       yield piece;
       if (piece.length < RANGE_BYTES) return;
@@ -120,11 +173,15 @@ async function fetchBolt(
     }
   }
   const read = async (pieces: ByteSource) => ({ ...(await readBoltIndex(pieces, tenant)), stored });
-  if (!key.endsWith(GZIP_SUFFIX)) return await read(readRanges);
+  if (!key.endsWith(GZIP_SUFFIX)) return await read(readAll);
   const isLarge = stored.length >= RANGE_BYTES || readGzipSize(stored) > MAX_IN_MEMORY_BYTES;
-  if (isLarge) return await read(() => gunzipStream(readRanges()));
+  if (isLarge) return await read(() => gunzipStream(readAll()));
   const whole = await codecs.decompress(ENCODINGS.gzip, stored, { maxBytes: MAX_IN_MEMORY_BYTES });
   return await read(() => [whole]);
+}
+
+export function isGzip(bytes: Uint8Array): boolean {
+  return bytes[0] === 0x1f && bytes[1] === 0x8b;
 }
 
 /** Reads the decompressed size from the gzip trailer. */

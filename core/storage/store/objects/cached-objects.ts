@@ -10,7 +10,13 @@ import { ByteCursor } from "../../../lib/bytes/cursor.ts";
 import { ByteWriter } from "../../../lib/bytes/writer.ts";
 import type { Cache } from "../../../ports/cache.ts";
 import type { Meter } from "../../../ports/meter.ts";
-import type { GetOptions, ObjectStore, PutOptions } from "../../../ports/object-store.ts";
+import {
+  type GetOptions,
+  type ObjectBytes,
+  type ObjectStore,
+  type PutOptions,
+  readWhole,
+} from "../../../ports/object-store.ts";
 import { fromFilesystemKey, parseChunkKey } from "../../chunk/keys.ts";
 import { SEGMENTS_PREFIX } from "../segments/keys.ts";
 
@@ -61,7 +67,7 @@ export function cachedObjects(store: ObjectStore, caches: ObjectCaches): ObjectS
     return bytes;
   }
 
-  async function put(name: string, bytes: Uint8Array, options: PutOptions = {}) {
+  async function put(name: string, bytes: ObjectBytes, options: PutOptions = {}) {
     const key = options.ifAbsent ? undefined : parseChunkObjectName(name)?.key;
     if (key === undefined) return await store.put(name, bytes, options);
     const [cached] = (await (written?.get([WRITTEN_PREFIX + key]) ?? chunks?.get([key]))) ?? [];
@@ -74,7 +80,7 @@ export function cachedObjects(store: ObjectStore, caches: ObjectCaches): ObjectS
     }
     await store.put(name, bytes, options);
     // Cache only after the upload, because Loki's ingesters skip storing a cached chunk.
-    void chunks?.put(key, bytes);
+    void chunks?.put(key, readWhole(bytes));
     void written?.put(WRITTEN_PREFIX + key, new Uint8Array());
     return true;
   }

@@ -10,9 +10,16 @@
  * superseded. Replacements are normally stored before their inputs are removed, so a crash needs no
  * recovery state.
  */
+
 import { mapWithLookahead } from "../../../lib/concurrency/lookahead.ts";
+import { Pacer } from "../../../lib/concurrency/pacer.ts";
+import type { Scratch } from "../../../lib/spill/scratch.ts";
+import type { ChunkRef } from "../../../model/chunk-ref.ts";
 import { Corrupt } from "../../../model/errors.ts";
+import type { Labels } from "../../../model/labels.ts";
+import { getOrInsert } from "../../../model/maps.ts";
 import { DAY_MS } from "../../../model/schema.ts";
+import type { CopyableGroup } from "../../segment/reader.ts";
 import type { ChunkLocation } from "../sink.ts";
 import {
   type BuildContext,
@@ -22,7 +29,6 @@ import {
   type StartBuild,
   writeSegments,
 } from "./build.ts";
-import type { CopySource } from "./copy-plan.ts";
 import {
   inspectSegment,
   listSegments,
@@ -30,7 +36,14 @@ import {
   SegmentGone,
   type SegmentStorage,
 } from "./files.ts";
-import { chunkId, type Partition, partitionPrefix, type SegmentFile } from "./keys.ts";
+import {
+  type ChunkIdentity,
+  chunkId,
+  type Partition,
+  partitionPrefix,
+  type SegmentFile,
+} from "./keys.ts";
+import { ChunkOwnership, type JoinVisitor, NONE } from "./ownership.ts";
 import { PartitionSummaries, type SummaryContext, type SummaryMember } from "./summaries.ts";
 
 export interface ReconcilePolicy {
@@ -63,13 +76,21 @@ export interface ReconcileContext
   /** If undefined, segments are removed but not built. */
   readonly startBuild: StartBuild | undefined;
   /** The partition's chunks according to the index, possibly with repeats. Iterated twice. */
-  readonly indexedChunks: () => AsyncIterable<SourceChunk>;
-  /** Lists the index again. Returns true if that added files to `indexedChunks`. */
+  readonly indexedStreams: () => Iterable<IndexedStream>;
+  readonly scratch: Scratch;
+  /** Lists the index again. Returns true if that added files to `indexedStreams`. */
   readonly relistIndex: () => Promise<boolean>;
   /** The IDs of the chunks for which a writer is about to build segments. */
   readonly pending: ReadonlySet<string>;
   /** Called after each stored segment; false ends the work. */
   readonly onWritten: () => boolean;
+}
+
+export interface IndexedStream {
+  readonly fingerprint: bigint;
+  readonly chunks: readonly ChunkRef[];
+  /** Valid until the next stream. */
+  readLabels(): Labels;
 }
 
 export interface SegmentCounts {
@@ -94,15 +115,19 @@ export function emptyCounts(): SegmentCounts {
 const MERGE_FAN_IN = 8;
 /** Chunks whose labels are in memory at once. */
 const CHUNKS_PER_ROUND = 65_536;
+/** With little memory, a round has fewer streams, but enough to fill a segment. */
+const MIN_STREAMS_PER_ROUND = 16_384;
+const ROUND_STREAMS_PER_BUFFER_BYTE = 1 / 512;
 const CONCURRENT_FOOTERS = 8;
 
 interface SegmentState {
   readonly file: SegmentFile;
-  /**
-   * The IDs of the indexed chunks for which this is the newest segment, and their total
-   * `chunkWeight`.
-   */
-  readonly owned: string[];
+  /** The number of indexed chunks for which this is the newest segment, and their `chunkWeight`. */
+  owned: number;
+  /** How many of those are in a segment that has just been written. */
+  rewritten: number;
+  /** The row groups from which chunks can be copied, by their numbers in `ChunkOwnership`. */
+  readonly groups: CopyableGroup[];
   weight: number;
   strays: number;
   isDamaged: boolean;
@@ -122,10 +147,23 @@ export async function reconcile(
   partition: Partition,
   context: ReconcileContext,
 ): Promise<{ counts: SegmentCounts; isSettled: boolean }> {
+  const ownership = new ChunkOwnership(context.scratch);
+  try {
+    return await reconcileWith(ownership, partition, context);
+  } finally {
+    ownership.close();
+  }
+}
+
+async function reconcileWith(
+  ownership: ChunkOwnership,
+  partition: Partition,
+  context: ReconcileContext,
+): Promise<{ counts: SegmentCounts; isSettled: boolean }> {
   const { clock, graceMs, dryRun } = context;
   const counts = emptyCounts();
   const files = await listSegments(partitionPrefix(partition), context);
-  const { segments, uncovered, copySources } = await assignChunksToSegments(files, context, counts);
+  const { segments, missing, pending } = await assignChunks(ownership, files, context, counts);
   const newestMs = segments[0]?.file.createdMs ?? 0;
   const isPastGrace = (sinceMs: number) => graceMs === 0 || clock.nowMs() - sinceMs >= graceMs;
   // A segment that a wrong clock has dated in the future would otherwise stay until that date.
@@ -142,18 +180,17 @@ export async function reconcile(
   await summaries.keepOnly(remaining);
   if (context.onlyPurges && invalid.length === 0) return { counts, isSettled: false };
   const valid = segments.filter(({ isDamaged, strays }) => !isDamaged && strays === 0);
-  const superseded = valid.filter(({ owned }) => owned.length === 0);
+  const superseded = valid.filter(({ owned }) => owned === 0);
   const small = valid.filter((state) => state.weight > 0 && isSmall(state));
-  const missing = new Set([...uncovered].filter((id) => !context.pending.has(id)));
-  const chunksToIndex = new Set([...missing, ...invalid.flatMap(({ owned }) => owned)]);
+  const hasChunksToIndex = missing > 0 || invalid.some(({ owned }) => owned > 0);
 
   const isDayComplete = isPastGrace(Math.max(newestMs, (partition.day + 1) * DAY_MS));
   // Without a grace period this is a one-off run, so merge the small segments with the new chunks
   // right away.
   const mergeable =
-    graceMs === 0 && chunksToIndex.size > 0 ? small : selectSegmentsToMerge(small, isDayComplete);
+    graceMs === 0 && hasChunksToIndex ? small : selectSegmentsToMerge(small, isDayComplete);
   const merged = context.merges ? mergeable : [];
-  for (const { owned } of merged) for (const id of owned) chunksToIndex.add(id);
+  const rebuilt = new Set([...invalid, ...merged]);
 
   const written: Member[] = [];
   const remove = async (states: readonly SegmentState[]) => {
@@ -165,8 +202,8 @@ export async function reconcile(
   };
   let isComplete = false;
   try {
-    const job = { chunksToIndex, copySources, missing, newestMs, counts, written };
-    isComplete = await buildSegments(job, context);
+    const job = { ownership, segments, rebuilt, missing, newestMs, counts, written };
+    isComplete = await buildSegments(partition, job, context);
   } finally {
     // When purging, remove segments with deleted lines even if their replacement could not be
     // written.
@@ -175,15 +212,14 @@ export async function reconcile(
   // With a grace period, merged inputs are kept until the next run, so that other processes can
   // list the replacement first. An input with an unreadable chunk is removed now, because it would
   // never count as superseded.
-  const isRemovableNow = ({ owned }: SegmentState) =>
-    graceMs === 0 || owned.some((id) => chunksToIndex.has(id));
+  const isRemovableNow = ({ owned, rewritten }: SegmentState) => graceMs === 0 || rewritten < owned;
   if (isComplete) await remove(merged.filter(isRemovableNow));
   await remove(superseded);
 
   const kept = valid.filter((state) => !merged.includes(state) && !superseded.includes(state));
   const members = kept
     .filter(({ isMergeable }) => isMergeable)
-    .map(({ file, owned, weight }) => ({ file, chunks: owned.length, weight }))
+    .map(({ file, owned, weight }) => ({ file, chunks: owned, weight }))
     .concat(written);
   const summarizes = context.merges && context.startBuild !== undefined && !dryRun;
   if (summarizes && isComplete) {
@@ -196,7 +232,7 @@ export async function reconcile(
   const needsNoCleanup =
     valid.length === segments.length && superseded.length === 0 && small.length < 2;
   const needsSummary = summarizes && summaries.isBehind(members);
-  const isIdle = isComplete && counts.written === 0 && missing.size === uncovered.size;
+  const isIdle = isComplete && counts.written === 0 && pending === 0;
   return { counts, isSettled: needsNoCleanup && isIdle && !needsSummary };
 }
 
@@ -204,19 +240,22 @@ function isSmall({ file, weight }: Pick<SegmentState, "file" | "weight">): boole
   return weight < MAX_SEGMENT_WEIGHT / 2 && !file.isFull;
 }
 
-/** Assigns each indexed chunk to the newest segment that lists it. */
-async function assignChunksToSegments(
+/**
+ * Assigns each indexed chunk to the newest segment that lists it. Of the chunks without one, it
+ * counts those that a writer is about to index as `pending`, and the others as `missing`.
+ */
+async function assignChunks(
+  ownership: ChunkOwnership,
   listing: readonly SegmentFile[],
   context: ReconcileContext,
   counts: SegmentCounts,
 ) {
   const files = listing.filter(({ kind }) => kind === "chunks");
-  const copySources = new Map<string, CopySource>();
-  const weights = new Map<string, number>();
-  for await (const chunk of context.indexedChunks())
-    weights.set(chunkId(chunk), chunkWeight(chunk.ref));
-  counts.chunks = weights.size;
-  const uncovered = new Set(weights.keys());
+  const pacer = new Pacer(context.clock, context.signal, "background");
+  for (const { fingerprint, chunks } of context.indexedStreams()) {
+    for (const ref of chunks) ownership.addIndexed({ fingerprint, ref }, chunkWeight(ref));
+    await pacer.step();
+  }
   const segments: SegmentState[] = [];
   const inspect = (file: SegmentFile) => inspectSegment(file, context, context.verifies);
   for await (const [file, segment] of mapWithLookahead(
@@ -227,7 +266,9 @@ async function assignChunksToSegments(
     if (segment instanceof SegmentGone) continue;
     const state: SegmentState = {
       file,
-      owned: [],
+      owned: 0,
+      rewritten: 0,
+      groups: [],
       weight: 0,
       strays: 0,
       isDamaged: false,
@@ -244,20 +285,35 @@ async function assignChunksToSegments(
       continue;
     }
     state.isMergeable = segment.isMergeable;
-    for (const { fingerprint, ref, rows, copyableGroup: group } of segment.chunks()) {
-      const id = chunkId({ fingerprint, ref });
-      const weight = weights.get(id);
-      if (weight === undefined) state.strays++;
-      // Segments come newest first, so the first one to claim a chunk owns it.
-      else if (uncovered.delete(id)) {
-        state.owned.push(id);
-        state.weight += weight;
-        if (group !== undefined) copySources.set(id, { file, group, rows });
-      }
+    const numbers = new Map<CopyableGroup, number>();
+    // Segments come newest first, so the first one to list a chunk owns it.
+    for (const { fingerprint, ref, rows, copyableGroup } of segment.chunks()) {
+      const group = copyableGroup
+        ? getOrInsert(numbers, copyableGroup, () => state.groups.push(copyableGroup) - 1)
+        : NONE;
+      ownership.addListed({ fingerprint, ref }, { segment: segments.length - 1, group, rows });
     }
-    counts.strays += state.strays;
   }
-  return { segments, uncovered, copySources };
+  const uncovered = { missing: 0, pending: 0 };
+  const visitor: JoinVisitor = {
+    onChunk(chunk, segment, weight) {
+      counts.chunks++;
+      if (segment === NONE)
+        return void uncovered[isPending(chunk, context) ? "pending" : "missing"]++;
+      segments[segment]!.owned++;
+      segments[segment]!.weight += weight;
+    },
+    onStray(segment) {
+      segments[segment]!.strays++;
+      counts.strays++;
+    },
+  };
+  await ownership.join(visitor, () => pacer.step());
+  return { segments, ...uncovered };
+}
+
+function isPending(chunk: ChunkIdentity, { pending }: ReconcileContext): boolean {
+  return pending.size > 0 && pending.has(chunkId(chunk));
 }
 
 /**
@@ -276,13 +332,13 @@ function selectSegmentsToMerge(
 }
 
 interface BuildJob {
-  /**
-   * The IDs of the chunks to index. Each ID is removed from the set once its segment is written.
-   */
-  readonly chunksToIndex: Set<string>;
-  readonly copySources: ReadonlyMap<string, CopySource>;
-  /** The wanted chunks that have no segment at present. */
-  readonly missing: ReadonlySet<string>;
+  readonly ownership: ChunkOwnership;
+  /** By their numbers in `ownership`. */
+  readonly segments: readonly SegmentState[];
+  /** The segments whose chunks are indexed again. */
+  readonly rebuilt: ReadonlySet<SegmentState>;
+  /** The number of wanted chunks that have no segment at present. */
+  readonly missing: number;
   /** The creation time of the newest existing segment. New segments must be newer. */
   readonly newestMs: number;
   readonly counts: SegmentCounts;
@@ -292,44 +348,83 @@ interface BuildJob {
 
 /** Builds segments for the requested chunks. Returns whether all of them were attempted. */
 async function buildSegments(
-  { chunksToIndex, copySources, missing, newestMs, counts, written }: BuildJob,
+  { tenant }: Partition,
+  { ownership, segments, rebuilt, missing, newestMs, counts, written }: BuildJob,
   context: ReconcileContext,
 ): Promise<boolean> {
-  if (chunksToIndex.size === 0) return true;
+  let unwritten = [...rebuilt].reduce((sum, { owned }) => sum + owned, missing);
+  if (unwritten === 0) return true;
   let startBuild = context.dryRun ? undefined : context.startBuild;
-  let untried = chunksToIndex.size;
-  const write = async (round: readonly SourceChunk[]) => {
-    if (startBuild === undefined) return;
-    const segments = writeSegments(round, { ...context, startBuild }, newestMs);
-    for await (const { file, chunks } of segments) {
+  let untried = unwritten;
+  const round: SourceChunk[] = [];
+  /** By their IDs, the present owners of the round's chunks. */
+  const owners = new Map<string, SegmentState | undefined>();
+  let streamCount = 0;
+  const write = async (startRoundBuild: StartBuild) => {
+    const buildContext = { ...context, startBuild: startRoundBuild };
+    for await (const { file, chunks } of writeSegments(round, buildContext, newestMs)) {
       counts.written++;
       const weight = chunks.reduce((sum, { ref }) => sum + chunkWeight(ref), 0);
       written.push({ file, chunks: chunks.length, weight });
       for (const id of chunks.map(chunkId)) {
-        if (!chunksToIndex.delete(id) || !missing.has(id)) continue;
+        const owner = owners.get(id);
+        if (!owners.delete(id)) continue;
+        unwritten--;
+        if (owner !== undefined) {
+          owner.rewritten++;
+          continue;
+        }
         counts.made++;
         context.onCovered?.();
       }
-      if (context.onWritten() || chunksToIndex.size === 0) continue;
+      if (context.onWritten() || unwritten === 0) continue;
       // The caller asked to stop. Later rounds still count the missing chunks, but build nothing.
       startBuild = undefined;
       return;
     }
     untried -= round.length;
   };
-  const unseen = new Set(chunksToIndex);
-  const round: SourceChunk[] = [];
-  for await (const chunk of context.indexedChunks()) {
-    const id = chunkId(chunk);
-    if (!unseen.delete(id)) continue;
-    if (missing.has(id)) {
-      counts.missing++;
-      counts.missingKb += chunk.ref.kb;
-      context.onUncovered?.(chunk);
+  const endRound = async () => {
+    if (startBuild !== undefined) await write(startBuild);
+    round.length = streamCount = 0;
+    owners.clear();
+  };
+  const maxStreams = Math.max(
+    MIN_STREAMS_PER_ROUND,
+    ROUND_STREAMS_PER_BUFFER_BYTE * context.scratch.bufferBytes,
+  );
+  const pacer = new Pacer(context.clock, context.signal, "background");
+  const assignments = ownership.assignments();
+  let next = assignments.next().value;
+  let position = 0;
+  for (const { fingerprint, chunks, readLabels } of context.indexedStreams()) {
+    let labels: Labels | undefined;
+    for (const ref of chunks) {
+      // A repeated chunk has no assignment.
+      if (next?.position !== position++) continue;
+      const { segment, group, rows } = next;
+      next = assignments.next().value;
+      const owner = segments[segment];
+      const chunk = { tenant, fingerprint, ref };
+      if (owner === undefined ? isPending(chunk, context) : !rebuilt.has(owner)) continue;
+      if (owner === undefined) {
+        counts.missing++;
+        counts.missingKb += ref.kb;
+        context.onUncovered?.(chunk);
+      }
+      if (startBuild === undefined) continue;
+      if (labels === undefined) streamCount++;
+      labels ??= readLabels();
+      const copySource =
+        owner && group !== NONE
+          ? { file: owner.file, group: owner.groups[group]!, rows }
+          : undefined;
+      owners.set(chunkId(chunk), owner);
+      if (round.push({ ...chunk, labels, copySource }) === CHUNKS_PER_ROUND) await endRound();
     }
-    if (round.push({ ...chunk, copySource: copySources.get(id) }) === CHUNKS_PER_ROUND)
-      await write(round.splice(0));
+    if (streamCount >= maxStreams) await endRound();
+    await pacer.step();
   }
-  await write(round);
+  await endRound();
   return untried === 0;
 }

@@ -3,10 +3,10 @@
  * `bottomk`. NaN ranks last in both directions.
  */
 import { compareLabels, printLabels } from "../../../../lib/labels/labels.ts";
+import { Heap } from "../../../../lib/spill/heap.ts";
 import { getOrInsert } from "../../../../model/maps.ts";
 import type { AggregateNode } from "../../plan/nodes.ts";
 import { sortCooperatively } from "../cooperative-sort.ts";
-import { Heap } from "../heap.ts";
 import { groupLabels } from "./aggregate.ts";
 import {
   collectSeries,
