@@ -14,7 +14,7 @@ export const COMPACTOR: readonly KeyDefinition[] = [
     default: "",
     flag: "compactor.working-directory",
     description:
-      "Directory for the local copy of delete requests, and for pending work left by Loki",
+      "Directory for the local copy of delete requests, for index files that do not fit in memory, and for pending work left by Loki",
     loki3Default: "/var/loki/compactor",
   }),
   setting("shared_store", "string", {
