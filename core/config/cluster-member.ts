@@ -9,8 +9,8 @@ import type { Layer, Value } from "./value.ts";
 
 const MEMBER_LAYER: Layer = new Map<string, Value>([
   ["common.replication_factor", 3],
-  // Members that start together may not find each other in DNS at first.
-  ["memberlist.rejoin_interval", 10_000_000_000n],
+  // Gossip consists mostly of random tokens, which do not shrink.
+  ["memberlist.compression_enabled", false],
   // One failed member must not keep a restarted one out of the load balancer.
   ["ingester.lifecycler.readiness_check_ring_health", false],
   ["ruler.enable_sharding", true],

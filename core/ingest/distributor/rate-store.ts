@@ -17,6 +17,7 @@ import type {
 const NEWEST_WEIGHT = 0.4;
 /** A stream is forgotten once its average falls below this many bytes per second. */
 const MIN_BYTES_PER_SECOND = 1;
+const UNNEEDED_INTERVAL_MS = 15_000;
 
 const ZERO_RATE: TotalStreamRate = { bytesPerSecond: 0, pushesPerSecond: 0 };
 
@@ -29,6 +30,8 @@ export interface RateStoreDeps {
   readonly logger: Logger;
   /** The polling interval, set by `distributor.rate_store.stream_rate_update_interval`. */
   readonly intervalMs: number;
+  /** False while no tenant shards its streams. Polls are then rare, since each wakes the process. */
+  readonly isNeeded?: () => boolean;
 }
 
 export class RateStore implements StreamRateLookup {
@@ -45,9 +48,9 @@ export class RateStore implements StreamRateLookup {
 
   /** Polls until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    const { clock, intervalMs } = this.#deps;
+    const { clock, intervalMs, isNeeded = () => true } = this.#deps;
     for (;;) {
-      await clock.sleep(intervalMs, signal);
+      await clock.sleep(isNeeded() ? intervalMs : UNNEEDED_INTERVAL_MS, signal);
       if (signal.aborted) return;
       await this.refresh();
     }

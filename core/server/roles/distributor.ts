@@ -43,6 +43,7 @@ export function createDistributorRole(context: RoleContext, ports: DistributorPo
     meter,
     logger,
     intervalMs: config.ms("distributor.rate_store.stream_rate_update_interval"),
+    isNeeded: () => !ports.rings.isShared || context.limits.anyTenantShardsStreams,
   });
   void streamRates.run(ports.signal);
   return new Distributor({

@@ -10,6 +10,7 @@ import { StoredRing } from "../../cluster/ring/ring.ts";
 import { Addressing } from "../../cluster/rpc/addressing.ts";
 import { PeerPool } from "../../cluster/rpc/peer-pool.ts";
 import { Bug } from "../../model/errors.ts";
+import { getOrInsert } from "../../model/maps.ts";
 import type { RingIdentity, RingMembers, RingName, RingStore } from "../../ports/ring.ts";
 import type { RpcDialer } from "../../ports/rpc.ts";
 import { type RingConfig, ringConfig, type SelfConfig } from "../settings/ring-settings.ts";
@@ -61,22 +62,21 @@ export function createRings(
 ): Rings {
   const store = shared ?? new MemoryRingStore();
   const lifecyclers = new Map<RingName, Lifecycler>();
+  const configs = new Map<RingName, RingConfig>();
+  const views = new Map<RingName, StoredRing>();
   const rings: Rings = {
     isShared: shared !== undefined,
     store,
     history,
-    config: (name) => ringConfig(config, name),
-    members: (name) => store.read(ringConfig(config, name).key),
-    ring: (name) => {
-      const { key, lookup: settings } = ringConfig(config, name);
-      return new StoredRing({
-        store,
-        key,
-        clock,
-        settings,
-        history: name === "ingester" ? history : undefined,
-      });
-    },
+    config: (name) => getOrInsert(configs, name, () => ringConfig(config, name)),
+    members: (name) => store.read(rings.config(name).key),
+    // A view is kept, because a new one would sort all tokens again.
+    ring: (name) =>
+      getOrInsert(views, name, () => {
+        const { key, lookup: settings } = rings.config(name);
+        const ownHistory = name === "ingester" ? history : undefined;
+        return new StoredRing({ store, key, clock, settings, history: ownHistory });
+      }),
     lifecycler: (name) => {
       const existing = lifecyclers.get(name);
       if (existing !== undefined) return existing;
