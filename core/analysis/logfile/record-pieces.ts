@@ -21,13 +21,17 @@ import {
   startsWithTime,
   type TimedRecord,
 } from "../../lib/log-format/timed-record.ts";
-import { findSyntax, isFrame, isRecord } from "../../lib/log-format/trace-syntax.ts";
+import { findSyntax, isFrame, isRecord, mayShowTrace } from "../../lib/log-format/trace-syntax.ts";
 import { dockerMessage } from "../../lib/log-format/unwrap.ts";
 
 const NEWLINE = 10;
 const SAMPLE_BYTES = 1 << 16;
 /** A build log with some timestamps has more lines than this outside of records. */
 const MAX_SHARE_OUTSIDE = 0.25;
+const MAX_SKIPPED_LINES = 1000;
+/** The commonest starts of records, which neither a container runtime nor PM2 puts before a line. */
+const ISO_RECORD = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d{1,9})?Z? [\w[](?!td)/;
+const JSON_RECORD = /^\{"(?!log":)/;
 
 /** Whether most of a log's first lines belong to records that start with a time. */
 export function hasTimedRecords(head: Uint8Array): boolean {
@@ -55,6 +59,13 @@ export class RecordPieces {
   readonly #grouper: RecordGrouper<Line>;
   /** Most records have one line, so the first is only analysed when a second one arrives. */
   #firstText: string | undefined;
+  /** Set while `#firstText` is still the line as it was added. */
+  #isFirstRaw = false;
+  /**
+   * Outside of traces in a log without times, lines that show no trace wait here, because only the
+   * last of them have a bearing on one that does.
+   */
+  #skipped: string[] | undefined;
   /** The lines that the grouper has not emitted. */
   readonly #pending: Line[] = [];
   /** The first line of the last record that had a piece, and that record's level so far. */
@@ -69,6 +80,7 @@ export class RecordPieces {
 
   /** The last lines that have a bearing on the next one. */
   get openLines(): string[] {
+    this.#catchUp();
     return this.#firstText === undefined
       ? this.#pending.map(({ text }) => text)
       : [this.#firstText];
@@ -79,15 +91,42 @@ export class RecordPieces {
    * the record's level if no earlier line has shown it, or else "".
    */
   add(line: string): string | undefined {
-    return this.#addText(readProgramText(line));
+    if (isEvidentRecord(line, this.#isTimed)) return this.#startRecord(line, true);
+    const text = readProgramText(line);
+    const isPlain = !this.#isTimed && !mayShowTrace(text);
+    if (isPlain && this.#skipped !== undefined) {
+      if (this.#skipped.push(text) > MAX_SKIPPED_LINES)
+        this.#skipped = this.#skipped.slice(-MAX_UNDECIDED_LINES - 1);
+      return undefined;
+    }
+    if (!startsRecord(text, this.#isTimed)) this.#catchUp();
+    const level = this.#addText(text);
+    if (isPlain && !this.#grouper.isInTrace) this.#skipped = [];
+    return level;
+  }
+
+  #startRecord(text: string, isRaw: boolean): undefined {
+    if (this.#pending.length > 0) this.#grouper.flush();
+    this.#firstText = text;
+    this.#isFirstRaw = isRaw;
+    this.#skipped = undefined;
+  }
+
+  #catchUp(): void {
+    if (this.#isFirstRaw) this.#firstText = readProgramText(this.#firstText!);
+    this.#isFirstRaw = false;
+    const skipped = this.#skipped;
+    if (skipped === undefined) return;
+    this.#skipped = undefined;
+    if (skipped.length > MAX_UNDECIDED_LINES) {
+      this.#grouper.flush();
+      this.#firstText = undefined;
+    }
+    for (const text of skipped.slice(-MAX_UNDECIDED_LINES)) this.#addText(text);
   }
 
   #addText(text: string): string | undefined {
-    if (startsRecord(text, this.#isTimed)) {
-      if (this.#pending.length > 0) this.#grouper.flush();
-      this.#firstText = text;
-      return undefined;
-    }
+    if (startsRecord(text, this.#isTimed)) return this.#startRecord(text, false);
     if (this.#firstText !== undefined) this.#group(this.#firstText);
     this.#firstText = undefined;
     const line = this.#group(text);
@@ -143,6 +182,7 @@ export class PieceFinder {
   /** Returns what `RecordPieces.add` does for this line, which starts at `start`. */
   findPieceLevel(line: string, start: number): string | undefined {
     // A row of several lines is a whole record already.
+    if (isEvidentRecord(line, this.#isTimed)) return undefined;
     if (startsRecord(readProgramText(line), this.#isTimed) || line.includes("\n")) return undefined;
     this.#advanceTo(start);
     this.#offset = this.#findNextLine(start);
@@ -172,7 +212,8 @@ export class PieceFinder {
       start = stop < 2 ? 0 : this.#text.lastIndexOf(NEWLINE, stop - 2) + 1;
       const text = readProgramText(fromUtf8(this.#text, start, stop));
       if (startsRecord(text, this.#isTimed)) break;
-      if (this.#isTimed || isFrame(text) || findSyntax(text)) plainLines = 0;
+      if (this.#isTimed || (mayShowTrace(text) && (isFrame(text) || findSyntax(text))))
+        plainLines = 0;
       else if (/^\S/.test(text)) plainLines++;
     }
     return start;
@@ -188,8 +229,15 @@ function startsRecord(text: string, isTimed: boolean): boolean {
   return isTimed ? startsWithTime(text) : isRecord(text);
 }
 
+/** A quick test of a line as it is. If it fails, the line may still start a record. */
+function isEvidentRecord(line: string, isTimed: boolean): boolean {
+  return ISO_RECORD.test(line) || (!isTimed && JSON_RECORD.test(line));
+}
+
 /** A container runtime puts a time before every line, which says nothing about records. */
 function readProgramText(line: string): string {
   const text = line.endsWith("\n") ? line.slice(0, -1) : line;
-  return normalizeLine(dockerMessage(text) ?? text.replace(CRI_LINE, ""));
+  return normalizeLine(
+    dockerMessage(text) ?? (text[4] === "-" ? text.replace(CRI_LINE, "") : text),
+  );
 }

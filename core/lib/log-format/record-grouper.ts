@@ -37,6 +37,10 @@ export class RecordGrouper<T> {
     return this.#items.length === 1 && !mayStartTrace(this.#firstLine);
   }
 
+  get isInTrace(): boolean {
+    return this.#traces.isInTrace;
+  }
+
   /** `followsPause` says that the line was not written together with the one before it. */
   add(item: T, line: string, followsPause = false): void {
     const text = normalizeLine(line);

@@ -57,6 +57,10 @@ export class StackTraceGrouper<T> {
     return this.#undecided.slice(start).map(({ item }) => item);
   }
 
+  get isInTrace(): boolean {
+    return this.#trace !== undefined;
+  }
+
   /** Emits everything. The next line starts afresh. */
   flush(): void {
     this.#endTrace();
@@ -152,5 +156,5 @@ export function normalizeLine(line: string): string {
       ? line.slice(0, MATCHED_CHARS) + line.slice(-MATCHED_CHARS)
       : line;
   const text = (ends.includes("\x1b") ? ends.replace(COLOR, "") : ends).trimEnd();
-  return text.replace(STAMPED_DETAIL, "");
+  return text[4] === "-" ? text.replace(STAMPED_DETAIL, "") : text;
 }

@@ -20,9 +20,12 @@ export interface TraceSyntax {
   createReader(evidence: string): TraceReader;
 }
 
-/** The start of a logger's own record: a date, a time, a level, JSON or logfmt. */
+/** The start of a logger's own record: a level, JSON or logfmt, or else a date or a time. */
 const RECORD =
-  /^(?:\{"|[\w.]+=\S|\[?(?:TRACE|DEBUG|INFO|NOTICE|WARN(?:ING)?|ERROR|SEVERE|CRITICAL|FATAL)\b|(?:info|warn|fail|crit|dbug): |(?!\s)(?:(?!Error|Exception|panic|:in ).){0,40}?\d\d:\d\d:\d\d)/;
+  /^(?:\{"|[\w.]+=\S|\[?(?:TRACE|DEBUG|INFO|NOTICE|WARN(?:ING)?|ERROR|SEVERE|CRITICAL|FATAL)\b|(?:info|warn|fail|crit|dbug): )/;
+const TIMED_RECORD = /^(?!\s)(?:(?!Error|Exception|panic|:in ).){0,40}?\d\d:\d\d:\d\d/;
+/** It is much faster than `TIMED_RECORD`, and rules out most lines without a time. */
+const MINUTES = /:\d\d:/;
 const STRUCTURED = /^(?:\{|[\w.]+=\S)/;
 const INDENTED = /^\s/;
 /** An exception's name before its message, or a qualified class name at the start of a line. */
@@ -193,6 +196,14 @@ const RUST: TraceSyntax = {
 
 const SYNTAXES = [AT_FRAMES, NODE_EXIT, PYTHON, GO, RUBY, RUST];
 
+const TRACE_HINT_AT_START = /^(?:[\s.|-]|\[CIRCULAR|thread '|created by |[\w/-]*[.$])/;
+const TRACE_HINT = /Error|xception|Throwable|:in /;
+
+/** A quick test that passes every line that proves a trace, is a frame or is an exception. */
+export function mayShowTrace(line: string): boolean {
+  return line.endsWith(":") || TRACE_HINT_AT_START.test(line) || TRACE_HINT.test(line);
+}
+
 /** Returns the syntax of the trace that this line proves, if any. */
 export function findSyntax(line: string): TraceSyntax | undefined {
   return SYNTAXES.find(({ evidence }) => evidence.test(line));
@@ -213,7 +224,7 @@ export function isFrame(line: string): boolean {
 }
 
 export function isRecord(line: string): boolean {
-  return RECORD.test(line);
+  return RECORD.test(line) || (MINUTES.test(line) && TIMED_RECORD.test(line));
 }
 
 const FIRST_LINES = [FAILURE_WORD, TYPE_NAME, UNCAUGHT, GO_FUNCTION, /^Process \S+:$/];
