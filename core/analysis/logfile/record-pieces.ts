@@ -182,9 +182,11 @@ export class PieceFinder {
   /** Returns what `RecordPieces.add` does for this line, which starts at `start`. */
   findPieceLevel(line: string, start: number): string | undefined {
     // A row of several lines is a whole record already.
-    if (isEvidentRecord(line, this.#isTimed)) return undefined;
-    if (startsRecord(readProgramText(line), this.#isTimed) || line.includes("\n")) return undefined;
-    this.#advanceTo(start);
+    if (isEvidentRecord(line, this.#isTimed) || line.includes("\n")) return undefined;
+    if (start !== this.#offset) {
+      if (startsRecord(readProgramText(line), this.#isTimed)) return undefined;
+      this.#advanceTo(start);
+    }
     this.#offset = this.#findNextLine(start);
     return this.#pieces.add(line);
   }

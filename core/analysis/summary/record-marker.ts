@@ -33,9 +33,8 @@ export class RecordMarker {
 
   #moveTo(ended: SummaryLine[]): void {
     const lines = this.#open;
-    const record = lines.length > 1 ? lines.map(({ line }) => line).join("\n") : undefined;
-    for (const line of lines)
-      ended.push(record === undefined || line.isPiece ? line : { ...line, record });
-    lines.length = 0;
+    if (lines.length === 1) return void ended.push(lines.pop()!);
+    const record = lines.map(({ line }) => line).join("\n");
+    for (const line of lines.splice(0)) ended.push(line.isPiece ? line : { ...line, record });
   }
 }

@@ -23,7 +23,7 @@ export interface Wrapper {
   readonly sample: string;
 }
 
-const RFC3339_GROUP = String.raw`(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:?\d\d))`;
+export const RFC3339_GROUP = String.raw`(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:?\d\d))`;
 
 /** A character of the suffixes that Kubernetes generates for pod names. */
 const POD_HASH = "[bcdfghj-np-tv-xz24-9]";

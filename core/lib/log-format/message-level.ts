@@ -71,6 +71,8 @@ const BEFORE_JSON = new RegExp(`^${JSON_HEADER}(?=\\{)`);
 /** The first line of an exception's report in Python, Java, JavaScript, .NET, Ruby or Rust. */
 const EXCEPTION =
   /^(?:(?: {0,2}\+ Exception Group )?Traceback \(most recent|Exception in thread |Unhandled [Ee]xception|thread '[^']{0,200}'[ (\d)]{0,20} panicked|(?:Uncaught )?[\w.$:]{0,200}(?:Error|Exception)(?::| \[\w+\]:|\r?\n|$)|\S{1,300}:\d+:in [`'][^']{1,200}': )/;
+/** Rules out most lines faster than `EXCEPTION` does. */
+const EXCEPTION_WORD = /Error|xception|Traceback|panicked|:in /;
 /** Node begins the report of a crash with the location, that line of code, and carets. */
 const NODE_CRASH = /^\S+:\d+\r?\n.*\r?\n\s*\^/;
 /** A frame of the JVM or of Node, which shows an exception whatever its name is. */
@@ -161,9 +163,9 @@ export function findServerError(message: string): string | undefined {
 function reportsFailure(message: string): boolean {
   return (
     findServerError(message) !== undefined ||
-    EXCEPTION.test(message) ||
+    (EXCEPTION_WORD.test(message) && EXCEPTION.test(message)) ||
     FAILURE_REPORT.test(message) ||
-    LAMBDA_TIMEOUT.test(message)
+    (message.includes(" time") && LAMBDA_TIMEOUT.test(message))
   );
 }
 

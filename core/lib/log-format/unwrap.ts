@@ -5,7 +5,7 @@
  */
 import type { Label } from "../../model/labels.ts";
 import { LEVEL_WORDS } from "../../model/levels.ts";
-import { JSON_HEADER, WRAPPERS } from "./formats.ts";
+import { JSON_HEADER, RFC3339_GROUP, WRAPPERS } from "./formats.ts";
 
 export interface Unwrapped {
   /** What the program printed. */
@@ -53,6 +53,12 @@ const PREFIXES = WRAPPERS.map(({ prefix, groups, hint }) => ({
 const UNHINTED = new RegExp(
   PREFIXES.flatMap(({ pattern, hint }) => (hint === undefined ? pattern.source : [])).join("|"),
 );
+const TIME_FIRST = /^\d{4}-\d\d-\d\dT\d\d:/;
+/** The wrappers that can match after `TIME_FIRST`. The others without a hint allow no such colon. */
+const TIME_PREFIXES = PREFIXES.filter(
+  ({ hint, pattern }) => hint !== undefined || pattern.source.startsWith(`^${RFC3339_GROUP}`),
+);
+const HINTED_PREFIXES = PREFIXES.filter(({ hint }) => hint !== undefined);
 /** How a line of Docker's json-file driver begins. */
 export const DOCKER_START = '{"log":"';
 const BYTE_ORDER_MARK = 0xfeff;
@@ -98,12 +104,11 @@ function findWrapper(
   line: string,
 ): { match: RegExpExecArray; groups: readonly string[] } | undefined {
   if (line.startsWith('{"')) return undefined;
-  let hasUnhinted: boolean | undefined;
-  for (let index = 0; index < PREFIXES.length; index++) {
-    const { hint, pattern, groups } = PREFIXES[index]!;
-    const mayMatch =
-      hint === undefined ? (hasUnhinted ??= UNHINTED.test(line)) : line.includes(hint);
-    const match = mayMatch ? pattern.exec(line) : null;
+  let candidates = TIME_PREFIXES;
+  if (!TIME_FIRST.test(line)) candidates = UNHINTED.test(line) ? PREFIXES : HINTED_PREFIXES;
+  for (let index = 0; index < candidates.length; index++) {
+    const { hint, pattern, groups } = candidates[index]!;
+    const match = hint === undefined || line.includes(hint) ? pattern.exec(line) : null;
     if (match !== null) return { match, groups };
   }
   return undefined;
