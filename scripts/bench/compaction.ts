@@ -8,7 +8,7 @@
  *
  * The steps run `lokits compact`, or with `--server` the compactor of a whole server. `--chunks` is
  * per stream. Only one namespace in 200 has chunk objects, unless `--all-chunks` is given, which
- * also builds index segments. `--keep` leaves the store in that folder.
+ * also builds index segments. `--keep` leaves the store in that folder, where another run can continue.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -80,7 +80,7 @@ const STEPS: Readonly<Record<string, () => Promise<Usage>>> = {
   expire,
 };
 
-await writeDay();
+if (!existsSync(join(root, table))) await writeDay();
 writeConfig({});
 for (const name of values.steps.split(",").filter(Boolean)) {
   const { cpuMs, peak } = await STEPS[name]!();

@@ -2,6 +2,7 @@
 
 import { release } from "../../lib/bytes/release.ts";
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
+import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { ByteWindow, type ReadableBytes } from "../../lib/spill/byte-window.ts";
 import type { Scratch } from "../../lib/spill/scratch.ts";
 import { assert, Unavailable } from "../../model/errors.ts";
@@ -139,7 +140,8 @@ export async function fetchIndex(
   const bytes = await fetchIndexBytes(key, scratch, deps);
   try {
     const reader = IndexReader.open(bytes);
-    reader.verify();
+    const pacer = new Pacer(deps.clock, deps.signal, "background");
+    for (const _ of reader.verifyInSteps()) await pacer.step();
     if (!(bytes instanceof Uint8Array)) scratch.memory.forceReserve(reader.heldBytes);
     return reader;
   } catch (error) {

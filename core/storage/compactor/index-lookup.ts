@@ -1,4 +1,5 @@
 /** Looks chunks up in every index that shares their store. */
+
 import { Corrupt, Unavailable } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import { getOrInsert } from "../../model/maps.ts";
@@ -7,9 +8,11 @@ import type { Tenant } from "../../model/tenant.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkName } from "../chunk/keys.ts";
 import type { ChunkLocation } from "../store/sink.ts";
+import type { IndexReader } from "../tsdb/reader.ts";
 import type { SeriesCursor } from "../tsdb/series-cursor.ts";
 import { tableDays, tableNumber, tenantMatcher, withoutTenant } from "../tsdb/table.ts";
 import { type IndexDeps, listTable, withIndex } from "./index-io.ts";
+import type { KeptIndexes } from "./kept-indexes.ts";
 import { formatChunkName } from "./marks.ts";
 
 export interface IndexLookupOptions extends Omit<IndexDeps, "store" | "prefix"> {
@@ -20,6 +23,8 @@ export interface IndexLookupOptions extends Omit<IndexDeps, "store" | "prefix"> 
     /** Whether queries read a table. By default they read all. */
     readonly readsTable?: (name: string) => boolean;
   })[];
+  /** Spares repeated lookups the download of large files. */
+  readonly keptIndexes?: KeptIndexes;
 }
 
 export interface IndexedChunk extends ChunkName {
@@ -64,9 +69,14 @@ export class IndexView {
   readonly #unread = new Map<string, (TimeRange & { readonly key: string })[]>();
   readonly #unreadable: (TimeRange & { tenant: Tenant | undefined; failure: ObjectFailure })[] = [];
 
+  /** Chunks are marked in the order of the index, so those of a batch span a narrow range. */
+  readonly #fingerprints = { low: 2n ** 64n, high: 0n };
+
   private constructor(chunks: readonly ChunkName[]) {
     for (const chunk of chunks) {
-      const { fromMs, throughMs } = chunk;
+      const { fromMs, throughMs, fingerprint } = chunk;
+      if (fingerprint < this.#fingerprints.low) this.#fingerprints.low = fingerprint;
+      if (fingerprint > this.#fingerprints.high) this.#fingerprints.high = fingerprint;
       const stream = getOrInsert(this.#streams, formatStreamKey(chunk), () => ({
         fromMs,
         throughMs,
@@ -89,7 +99,7 @@ export class IndexView {
         const keys = getOrInsert(visitedKeys, deps.store, () => new Set());
         if (keys.has(key) || (tenant !== undefined && !tenants.has(tenant))) continue;
         keys.add(key);
-        await view.#addFile(file, tenants);
+        await view.#addFile(file, tenants, options.keptIndexes);
       }
     }
     return view;
@@ -124,16 +134,18 @@ export class IndexView {
     )?.failure;
   }
 
-  async #addFile(file: IndexFile, tenants: ReadonlySet<Tenant>): Promise<void> {
+  async #addFile(file: IndexFile, tenants: ReadonlySet<Tenant>, kept?: KeptIndexes): Promise<void> {
     const { key, number, tenant, deps } = file;
     const tableMs = tableDays(key, number) * DAY_MS;
     const table = { fromMs: number * tableMs, throughMs: (number + 1) * tableMs - 1 };
+    const read = (reader: IndexReader) => {
+      if (tenant !== undefined)
+        return this.#addSeries(tenant, reader.walkAtLeast(this.#fingerprints), table, file);
+      for (const owner of tenants)
+        this.#addSeries(owner, reader.walk([tenantMatcher(owner)]), table, file);
+    };
     try {
-      await withIndex(key, deps, (reader) => {
-        if (tenant !== undefined) return this.#addSeries(tenant, reader.walk(), table, file);
-        for (const owner of tenants)
-          this.#addSeries(owner, reader.walk([tenantMatcher(owner)]), table, file);
-      });
+      await (kept === undefined ? withIndex(key, deps, read) : kept.read(key, deps, read));
     } catch (error) {
       if (!(error instanceof Corrupt || error instanceof Unavailable)) throw error;
       this.#unreadable.push({ tenant, ...table, failure: { key, error } });

@@ -14,6 +14,8 @@ const BYTES_PER_CHUNK = 800;
 /** The memory of decoded labels and requests, as a multiple of their text. */
 const DECODED_FACTOR = 4;
 const MAX_BATCH_BYTES = 100_000_000;
+/** A command has no budget, and must fit under a limit of 512 MiB. */
+const COMMAND_BATCH_BYTES = 30_000_000;
 const BATCH_MEMORY_SHARE = 1 / 4;
 
 /** `keys` must be in the order of their listing, which is by time. */
@@ -46,5 +48,6 @@ export async function* readMarkBatches(
 
 /** Returns how many chunks to look up in the index at a time. */
 function maxChunksPerBatch(deps: MemoryDeps): number {
-  return Math.ceil(limitToShare(MAX_BATCH_BYTES, BATCH_MEMORY_SHARE, deps) / BYTES_PER_CHUNK);
+  const maxBytes = deps.memory === undefined ? COMMAND_BATCH_BYTES : MAX_BATCH_BYTES;
+  return Math.ceil(limitToShare(maxBytes, BATCH_MEMORY_SHARE, deps) / BYTES_PER_CHUNK);
 }

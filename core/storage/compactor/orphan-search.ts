@@ -3,6 +3,7 @@
  * for deletion. The search reads the index and the marks, and compares a listing with them.
  */
 
+import { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { Scratch } from "../../lib/spill/scratch.ts";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
 import { groupBy } from "../../model/maps.ts";
@@ -114,13 +115,17 @@ class ChunkReferences {
   }
 
   async #readFiles(owner: string | undefined): Promise<ChunkSet> {
-    const { clock, onSkipped } = this.#options;
+    const { clock, signal, onSkipped } = this.#options;
+    const pacer = new Pacer(clock, signal, "background");
     const startMs = clock.ticksMs();
     const referenced = new ChunkSet(this.#scratch);
     for (const { key, number, tenant, deps } of this.#files.get(owner) ?? []) {
       try {
-        await withIndex(key, deps, (reader) => {
-          for (const cursor of reader.walk()) referenced.add(cursor.fingerprint, cursor.chunks());
+        await withIndex(key, deps, async (reader) => {
+          for (const cursor of reader.walk()) {
+            referenced.add(cursor.fingerprint, cursor.chunks());
+            await pacer.step();
+          }
         });
       } catch (error) {
         if (!(error instanceof Corrupt || error instanceof Unavailable)) throw error;

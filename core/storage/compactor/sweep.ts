@@ -13,6 +13,7 @@ import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkName } from "../chunk/keys.ts";
 import { Evidence, type EvidenceOptions, type Judgement, maySelect } from "./evidence.ts";
 import { type ObjectFailure, toChunkLocation } from "./index-lookup.ts";
+import { KeptIndexes } from "./kept-indexes.ts";
 import { MARKS_PREFIX, parseKeyTimestamp, RETENTION_POLICY_KEY } from "./keys.ts";
 import { type MarkBatch, readMarkBatches } from "./mark-batches.ts";
 import {
@@ -69,7 +70,12 @@ const CONCURRENT_READS = 4;
 const MAX_REPORTED_FAILURES = 10;
 
 export async function sweep(options: SweepOptions, hooks: SweepHooks = {}): Promise<SweepReport> {
-  return await new Sweep(options, hooks).run();
+  const keptIndexes = new KeptIndexes();
+  try {
+    return await new Sweep({ ...options, keptIndexes }, hooks).run();
+  } finally {
+    keptIndexes.close();
+  }
 }
 
 class Sweep {

@@ -112,6 +112,15 @@ test("an index of several times the budget is merged, joined, deleted from and e
   await env.clock.advance(DAY_MS);
   assert.deepEqual((await runRetention({ ...options, deletes }))!.failures, []);
   assert.equal((await env.indexedLines()).length, 1600);
+  // The sweep needs several batches, which share one download of the index.
+  const get = env.objects.get.bind(env.objects);
+  let downloads = 0;
+  env.objects.get = (key, call) => {
+    if (key.endsWith(".tsdb.gz") && !call?.range?.offset) downloads++;
+    return get(key, call);
+  };
+  assert.equal((await runSweep(options)).chunksDeleted, 800);
+  assert.equal(downloads, 1);
   env.setLimits("t", { retentionPeriodMs: DAY_MS });
   const retention = { ...options.retention, confirmed: true };
   assert.equal((await runRetention({ ...options, retention }))!.deleted, 1);

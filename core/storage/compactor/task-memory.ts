@@ -59,17 +59,22 @@ const BUFFER_MEMORY_SHARE = 1 / 16;
 const MAX_BUFFER_BYTES = 32 << 20;
 const COMMAND_BUFFER_BYTES = 8 << 20;
 
+/** The caller must close it. */
+export function createScratch(deps: MemoryDeps): Scratch {
+  const maxBytes = deps.memory === undefined ? COMMAND_BUFFER_BYTES : MAX_BUFFER_BYTES;
+  return new Scratch({
+    disk: deps.scratchDisk,
+    memory: createTaskMemory(deps),
+    bufferBytes: limitToShare(maxBytes, BUFFER_MEMORY_SHARE, deps),
+  });
+}
+
 /** Runs a task that may spill, and then releases its memory and its disk space. */
 export async function withScratch<T>(
   deps: MemoryDeps,
   task: (scratch: Scratch) => Promise<T>,
 ): Promise<T> {
-  const maxBytes = deps.memory === undefined ? COMMAND_BUFFER_BYTES : MAX_BUFFER_BYTES;
-  const scratch = new Scratch({
-    disk: deps.scratchDisk,
-    memory: createTaskMemory(deps),
-    bufferBytes: limitToShare(maxBytes, BUFFER_MEMORY_SHARE, deps),
-  });
+  const scratch = createScratch(deps);
   try {
     return await task(scratch);
   } finally {

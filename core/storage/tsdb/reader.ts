@@ -33,6 +33,8 @@ export interface SeriesOptions {
   readonly shard?: Shard | FingerprintRange;
 }
 
+const SERIES_PER_STEP = 1024;
+
 export class IndexReader<Bytes extends ReadableBytes = ReadableBytes> {
   readonly version: IndexVersion;
   /** Checksum of the table of contents; part of the name of a compacted file. */
@@ -48,6 +50,8 @@ export class IndexReader<Bytes extends ReadableBytes = ReadableBytes> {
   readonly #symbols: SymbolTable;
   readonly #postings: Postings;
   readonly #fingerprints: FingerprintTable;
+  /** Whether `verify` has found the series in the order of their fingerprints. */
+  #isOrdered = false;
 
   /** Takes a whole, decompressed file and keeps a view of it. Throws Corrupt. */
   static open<Bytes extends ReadableBytes>(bytes: Bytes): IndexReader<Bytes> {
@@ -164,11 +168,46 @@ export class IndexReader<Bytes extends ReadableBytes = ReadableBytes> {
 
   /** Reads every series and postings list, and throws Corrupt if any is damaged. */
   verify(): void {
+    for (const _ of this.verifyInSteps());
+  }
+
+  /** Like `verify`, but yields now and then, so that the caller can let other work run. */
+  *verifyInSteps(): Generator<void> {
+    let count = 0;
+    let isOrdered = true;
+    let previous = 0n;
     for (const cursor of this.walk()) {
       cursor.verifyLabels();
       cursor.chunks(UNBOUNDED_WINDOW);
+      const { fingerprint } = cursor;
+      isOrdered &&= fingerprint >= previous;
+      previous = fingerprint;
+      if (++count % SERIES_PER_STEP === 0) yield;
     }
     this.#postings.verify();
+    this.#isOrdered = isOrdered;
+  }
+
+  /**
+   * Like `walk`, but may skip the series outside a range. Unlike a shard, it trusts no table and no
+   * order that `verify` has not checked, so it can show that a series is absent.
+   */
+  *walkAtLeast({ low, high }: FingerprintRange): Generator<SeriesCursor, void> {
+    if (!this.#isOrdered) return yield* this.walk();
+    const refs = this.#postings.all();
+    const cursor = this.#createCursor();
+    let first = 0;
+    for (let end = refs.length; first < end; ) {
+      const middle = (first + end) >>> 1;
+      cursor.seek(refs[middle]!);
+      if (cursor.fingerprint < low) first = middle + 1;
+      else end = middle;
+    }
+    for (const reference of refs.subarray(first)) {
+      cursor.seek(reference);
+      if (cursor.fingerprint > high) return;
+      yield cursor;
+    }
   }
 
   /** Yields one reused cursor at each matching series, for callers that seldom need its labels. */

@@ -169,6 +169,23 @@ test("matchers on a label with many values select correctly among a few candidat
   );
 });
 
+test("walkAtLeast() yields the series of a range, and skips others only after verify()", () => {
+  const writer = new IndexWriter({ version: 3 });
+  const hashes = Array.from({ length: 40 }, (_, index) => BigInt(index >> 2) * 2n);
+  for (const [index, hash] of hashes.entries()) writer.add([["pod", `${index}`]], hash, []);
+  const reader = IndexReader.open(writer.finish());
+  const walk = (low: bigint, high: bigint) =>
+    Array.from(reader.walkAtLeast({ low, high }), ({ fingerprint }) => fingerprint);
+  assert.deepEqual(walk(4n, 4n), hashes);
+  reader.verify();
+  for (let low = 0n; low < 21n; low++) {
+    for (let high = low; high < 21n; high++) {
+      const expected = hashes.filter((hash) => hash >= low && hash <= high);
+      assert.deepEqual(walk(low, high), expected);
+    }
+  }
+});
+
 test("a shard of a large file is found through the table of fingerprints", () => {
   const all = Array.from({ length: 5000 }, (_, index) => ({
     labels: createLabels({ pod: `pod-${index}` }),
