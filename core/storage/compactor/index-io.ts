@@ -64,7 +64,7 @@ const MIN_RANGE_BYTES = 16 << 10;
  * Returns the decompressed file, which lasts as long as `scratch`. Throws Corrupt, or Unavailable if
  * the file has been deleted or fits neither in memory nor on the disk.
  */
-export async function fetchIndexBytes(
+async function fetchIndexBytes(
   key: string,
   scratch: Scratch,
   deps: IndexDeps,
