@@ -46,7 +46,17 @@ export function ingesterModules(context: ModuleContext, ingester: IngesterRole):
     needs: [],
     open: () =>
       settings.ingester.wal.enabled ? lockWalFolder(settings.walDir, logger) : undefined,
-    close: (unlock) => unlock?.(),
+    close: async (unlock) => {
+      if (unlock === undefined) return;
+      // Queries have read stored lines from the parts until now, and no delete request would reach
+      // them later.
+      if (ingester.lifecycle.hasStoredAll) {
+        await ingester.ingester.parts
+          .removeUnlistedFiles()
+          .catch((err) => logger.log("warn", "failed to remove the WAL's parts", { err }));
+      }
+      unlock();
+    },
   });
   const role: Module = {
     name: "ingester",

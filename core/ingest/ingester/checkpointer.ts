@@ -78,7 +78,6 @@ export class Checkpointer {
 
   /** Leaves a directory that Loki can use. Call it after the last checkpoint, if all is stored. */
   async removeGuard(): Promise<void> {
-    await this.#deps.ingester.parts.removeUnlistedFiles();
     await this.#deps.disk.remove(FORMAT_GUARD);
     this.#isGuarded = false;
   }

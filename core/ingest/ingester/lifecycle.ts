@@ -44,6 +44,8 @@ export class IngesterLifecycle {
   readonly replayed: Promise<void>;
   /** Whether the replay skipped records that may have been acknowledged. */
   wasWalDamaged = false;
+  /** Whether a stop has stored every line, so that only queries still need the parts. */
+  hasStoredAll = false;
   /** Called when damage has lost lines while the ingester ran. */
   onLoss: (() => Promise<void>) | undefined;
   /** Undefined without a WAL or an identity file. */
@@ -230,6 +232,7 @@ export class IngesterLifecycle {
         await this.#flushWithRetries(retryMs);
         await this.#checkpoint();
         await this.#checkpointer?.removeGuard();
+        this.hasStoredAll = true;
       } else if (await this.flusher.uploadIndex()) {
         await this.#tryCheckpoint();
       }

@@ -215,6 +215,14 @@ for (const variant of ["at once", "after a kill", "after chunk_retain_period"]) 
   });
 }
 
+test("a stopped ingester still reads its retained chunks from the parts", async () => {
+  const testbed = await fill(new Testbed(new SimDisk(), { chunkRetainPeriodMs: 60_000 }));
+  await testbed.lifecycle.stop({ flush: true });
+  const chunks = await readChunks(testbed.ingester);
+  assert.ok(chunks.length > 0);
+  for (const { chunk, rows } of chunks) assert.equal(rows.length, chunk.rows);
+});
+
 test("the guard file exists from the first acknowledged line until a stop has stored everything", async () => {
   const testbed = await new Testbed().start();
   const isGuarded = async () => (await testbed.disk.list("")).includes(FORMAT_GUARD);
@@ -231,6 +239,7 @@ test("the guard file exists from the first acknowledged line until a stop has st
   await testbed.start();
   await testbed.lifecycle.stop({ flush: true });
   assert.equal(await isGuarded(), false);
+  await testbed.ingester.parts.removeUnlistedFiles();
   assert.deepEqual(await testbed.disk.list("parts"), []);
   const { records } = await readWalLines(testbed.disk, () => {}, { codecs: portableCodecs });
   assert.equal(records, 0);
