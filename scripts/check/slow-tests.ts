@@ -95,6 +95,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "cmd/e2e/hostile-requests.test.ts",
   "cmd/e2e/multiple-stores.test.ts",
   "cmd/e2e/incomplete-results.test.ts",
+  "cmd/e2e/join.test.ts",
   "cmd/e2e/jwt.test.ts",
   "cmd/e2e/label-access.test.ts",
   "cmd/e2e/oidc-browser.test.ts",

@@ -6,9 +6,11 @@ export const CLUSTER_PAGE = {
   before: `mkdir -p buckets/logs
 export LOKITS_INGESTER_MIN_READY_DURATION=0s LOKITS_MEMBERLIST_BIND_PORT=7946 LOKITS_SERVER_GRPC_LISTEN_PORT=9095`,
   edit: (script) => script.replace(/(?<=--join )\S+/, (hosts) => hosts.replace(/,|$/g, ":7946$&")),
-  // The page's wait of 15 seconds is longer than gossip takes to spread.
+  // Within the page's wait of 15 seconds, gossip spreads and the members store the first one's lines.
   at: {
-    "lokits doctor":
-      "until [ $(curl -s -H 'Accept: application/json' $LOKI_ADDR/ring | grep -o ACTIVE | wc -l) = 3 ]; do sleep 0.3; done",
+    "lokits doctor": `for host in 127.0.0.1 127.0.0.2 127.0.0.3; do
+  until [ $(curl -s -H 'Accept: application/json' http://$host:3100/ring | grep -o ACTIVE | wc -l) = 3 ]; do sleep 0.3; done
+done
+while compgen -G 'data-*/wal/replica-incomplete'; do sleep 0.3; done`,
   },
 } satisfies PageSetup;
