@@ -174,7 +174,9 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
     throw new ConfigError("values", problems.join("\n"), located);
   }
 
-  if (processFlags.join !== undefined && !isReadOnly) checkJoinFlag(config, isDefaultServer);
+  // Other commands may see LOKITS_JOIN without the server's remaining settings.
+  const isServer = options.findOwnAddress !== undefined && !isReadOnly;
+  if (processFlags.join !== undefined && isServer) checkJoinFlag(config, isDefaultServer);
 
   const { memoryBudgetBytes } = options;
   const withMachineLimits = (given: readonly Layer[]) =>

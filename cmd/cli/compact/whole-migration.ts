@@ -14,6 +14,9 @@ import {
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { listKeys } from "../../../core/storage/store/objects/list-keys.ts";
 
+/** The state names every day of every tenant, so it is not written for each. */
+const SAVE_INTERVAL_MS = 10_000;
+
 interface WholeMigrationOptions {
   /** The source with its server's unflushed lines. */
   readonly source: Bucket;
@@ -35,7 +38,7 @@ export async function beginWholeMigration(options: WholeMigrationOptions) {
   const isEmpty = (await target.files.tables()).length === 0;
   // In any other target, the requests would also delete lines that it has from elsewhere.
   let processedDeletes = isInUse ? undefined : earlier?.processedDeletes;
-  if (isEmpty)
+  if (isEmpty && !isInUse)
     processedDeletes ??= (await options.listDeletes())
       .filter(({ status }) => status === "processed")
       .map(nameDeletePart);
@@ -43,11 +46,14 @@ export async function beginWholeMigration(options: WholeMigrationOptions) {
   const save = (fields: Partial<MigrationRecord>) =>
     writeMigrationRecord(target.objects, described, { processedDeletes, job, state, ...fields });
   await save({});
+  let savedAtMs = Number.NEGATIVE_INFINITY;
   let handedOver = 0;
   return {
     state,
     async saveState(newState: MigrateState): Promise<void> {
       state = newState;
+      if (performance.now() - savedAtMs < SAVE_INTERVAL_MS) return;
+      savedAtMs = performance.now();
       await save({});
     },
     /** Hands over what it can, and returns the requests whose lines the copy must leave out. */
