@@ -88,7 +88,15 @@ async function assertCompatible(location: FixtureLocation, expected: Expected): 
   // A delete request is processed only when the replaced chunks are swept.
   const immediateSweepConfig = buildFixtureConfig(location, "retention_delete_delay: 0s");
   await writeFile(file, immediateSweepConfig);
-  const compacted = await lokits(["compact", "--config.file", file]);
+  let compacted = await lokits(["compact", "--config.file", file]);
+  // From format 5 on, a folder has the time of its last pass, and no other clock vouches for the years since.
+  if (
+    existsSync(join(location.folder, "chunks/lokits/retention-clock.json")) &&
+    compacted.code !== 0
+  ) {
+    assert.match(compacted.stderr, /the clock has jumped/);
+    compacted = await lokits(["compact", "--config.file", file, "--confirm"]);
+  }
   assert.equal(compacted.code, 0, compacted.stderr);
   assert.match(compacted.stdout, /delete request/);
   // The last applied retention rules are stored, so shortening the fixture's 100 years (876000h)
