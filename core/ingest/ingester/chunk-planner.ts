@@ -131,7 +131,8 @@ export class ChunkPlanner {
     for (const chunk of chunks.slice(0, -1)) {
       const day = toDay(chunk.minTime);
       const isLate =
-        chunk.maxTime < newest.maxTime - this.#lateWindow || wouldSpanTooLong(newest, chunk.minHigh);
+        chunk.maxTime < newest.maxTime - this.#lateWindow ||
+        wouldSpanTooLong(newest, chunk.minHigh);
       const hasRoom = toDay(chunk.maxTime) === day && 2 * chunk.bytes < this.#getFullBytes(stream);
       if (this.#deps.settings.acceptLateLines && isLate && hasRoom) chunk.lateDay = day;
       else chunk.closed = true;

@@ -220,4 +220,3 @@ test("searchMetadata() finds every pair, even if its value is not stored in a co
     );
   }
 });
-
