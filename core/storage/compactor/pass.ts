@@ -398,13 +398,19 @@ export async function runSweep(options: PassOptions): Promise<SweepReport> {
     ? await redateReceipts(options.deletes.requests, options.clock)
     : [];
   const audit = new DeleteAudit(rewritten);
+  // Such a clock takes the lease from a running compactor, and finds its newest marks due. That
+  // compactor may yet take their chunks out of the index, and nothing else would delete them.
+  let jump: Promise<string | undefined> | undefined;
+  const hasJumped = async () => (await (jump ??= findLargeJump(options))) !== undefined;
   for (const { objects, chunks } of options.locations) {
     if (swept.has(objects)) continue;
     swept.add(objects);
     const sweepOptions = createSweepOptions({ objects, chunks }, options);
     reports.push(
       await sweep(sweepOptions, {
-        needsMark: (chunk) => audit.check(chunk, sweepOptions),
+        needsMark: async (chunk) =>
+          (await audit.check(chunk, sweepOptions)) ||
+          (chunk.lastIndexedMs === Infinity && (await hasJumped())),
         restore: (marks, evidence) => restoreChunks(marks, evidence, sweepOptions),
       }),
     );
@@ -541,7 +547,18 @@ async function beginDeletes(
 
 /** Such a clock would end the time to cancel a request, and the wait for unflushed lines. */
 async function isClockFarAhead(options: PassOptions): Promise<boolean> {
-  if (options.retention.confirmed) return false;
+  const change = await findLargeJump(options);
+  if (change === undefined) return false;
+  options.logger.log("error", "deletes are paused: the clock has jumped", {
+    change,
+    hint: "lokits compact --config.file FILE --confirm accepts the time",
+  });
+  return true;
+}
+
+/** Describes an unconfirmed jump of the clock that is too long for a stop, if there is one. */
+async function findLargeJump(options: PassOptions): Promise<string | undefined> {
+  if (options.retention.confirmed) return undefined;
   const { objects: store, measureDisk } = options.locations.at(-1)!;
   const { nowMs, jumpMs } = await checkClock("none", {
     ...options,
@@ -549,12 +566,7 @@ async function isClockFarAhead(options: PassOptions): Promise<boolean> {
     measureDisk,
     dryRun: true,
   });
-  if (jumpMs <= MAX_STOP_MS) return false;
-  options.logger.log("error", "deletes are paused: the clock has jumped", {
-    change: describeJump(nowMs, jumpMs),
-    hint: "lokits compact --config.file FILE --confirm accepts the time",
-  });
-  return true;
+  return jumpMs > MAX_STOP_MS ? describeJump(nowMs, jumpMs) : undefined;
 }
 
 /** Adds a failure for each corrupt table that is not in the schema. */

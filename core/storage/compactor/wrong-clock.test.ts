@@ -7,6 +7,7 @@ import { listKeys } from "../store/objects/list-keys.ts";
 import { overrideStore } from "../store/objects/override.ts";
 import { MARKS_PREFIX, RETENTION_POLICY_KEY } from "./keys.ts";
 import { Lease } from "./lease.ts";
+import { Marker, REPLACED } from "./marks.ts";
 import { type PassOptions, type PassReport, runPass, runSweep } from "./pass.ts";
 import type { RetentionSettings } from "./retention.ts";
 import { Compactor, withLease } from "./service.ts";
@@ -135,6 +136,17 @@ test("a clock that is far ahead does not end the time to cancel a delete request
   clock.skewMs = YEAR_MS;
   assert.deepEqual(await pass(), [3, 0]);
   assert.deepEqual(await pass({ confirmed: true }), [2, 0]);
+});
+
+test("a clock that is far ahead keeps the mark of a chunk that another compactor is replacing", async () => {
+  const { env, clock, options } = await setUp();
+  const { name } = (await env.indexedChunks())[0]!;
+  const marker = new Marker({ store: env.objects, clock, random: options().random });
+  await marker.mark([{ ...name, reason: REPLACED }]);
+  clock.skewMs = YEAR_MS;
+  assert.equal((await runSweep(options())).left, 1);
+  clock.skewMs = 0;
+  assert.equal((await runSweep(options())).left, 0);
 });
 
 test("marks and receipts from the future are settled one delay after the correction", async () => {
