@@ -169,6 +169,7 @@ export class Ingester implements Pusher {
       earlyFlush: this.#earlyFlush,
       sink,
       onIndexed,
+      onSwept: () => void this.reportBacklog(),
       onReleased: async () => {
         memory.measure();
         await parts.dropUnneeded();
@@ -197,6 +198,13 @@ export class Ingester implements Pusher {
   /** Lists the chunks that are not yet in an uploaded index file, where the compactor would see them. */
   listUnindexedChunks(): Chunk[] {
     return [...this.lines.chunks.values()].filter(({ indexed }) => !indexed);
+  }
+
+  /** Sets the gauge of the backlog, and returns its value. */
+  reportBacklog(): number {
+    const bytes = this.measureBacklog();
+    this.deps.meter.gauge("lokits_ingester_spilled_bytes", bytes);
+    return bytes;
   }
 
   /** Estimates the stored size of the chunks that wait for this ingester's sweep. */

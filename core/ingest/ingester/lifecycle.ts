@@ -378,8 +378,7 @@ export class IngesterLifecycle {
     const { meter } = this.#deps;
     ingester.memory.measure();
     ingester.memory.relieve();
-    const backlogBytes = ingester.measureBacklog();
-    meter.gauge("lokits_ingester_spilled_bytes", backlogBytes);
+    const backlogBytes = ingester.reportBacklog();
     meter.gauge("lokits_ingester_spill_files_bytes", ingester.parts.fileBytes);
     const isStoreDown = this.#storeHealth.outageMs > 0;
     ingester.backlog.update(backlogBytes, { isStoreDown });

@@ -189,3 +189,13 @@ test("pushes are rejected at the memory limit if parts cannot be written", async
   await assert.rejects(pushLines(2 * LINES_THAT_FIT), /memory limit/);
   await assertAllLinesReturned();
 });
+
+test("the gauge of the backlog is 0 as soon as a flush has ended", async () => {
+  const { machine, gauges, pushLines, waitMinutes } = await setUp();
+  await pushLines(2 * LINES_THAT_FIT);
+  await waitMinutes(1);
+  assert.ok(gauges.get("lokits_ingester_spilled_bytes")! > 0);
+  machine.objects.faults.clear();
+  await machine.process.lifecycle.flusher.flush();
+  assert.equal(gauges.get("lokits_ingester_spilled_bytes"), 0);
+});

@@ -59,6 +59,8 @@ export interface FlusherDeps extends DueChunksDeps, UploaderDeps, RetainedChunks
   readonly onIndexed: (() => Promise<void>) | undefined;
   /** Called after chunks have been released. It must not reject. */
   readonly onReleased: () => Promise<void>;
+  /** Called at the end of each sweep, before a flush counts as finished. */
+  readonly onSwept: () => void;
   readonly logger: Logger;
 }
 
@@ -224,6 +226,7 @@ export class Flusher {
     if (isUploadDue || uploadIndex || this.#hasUrgentUnindexed()) await upload();
     else await releaseExpired();
     this.sharing?.log.evict();
+    this.#deps.onSwept();
     this.#reportQueue(state.urgentCount);
     // A checkpoint after each poll would make many tiny parts.
     this.#needsCheckpoint ||= (isUploadDue && uploaded) || (isForced && hasAdopted);
