@@ -139,6 +139,9 @@ async function partitionForLong(cluster: SimCluster): Promise<void> {
 
 async function restartAll(cluster: SimCluster): Promise<void> {
   const ingesters = cluster.listServing("ingester");
+  // A member with a new disk does not count until it has heard from the others, so that a crash in
+  // the first seconds of a cluster rightly fails queries.
+  await cluster.clock.sleep(REPAIR_MS);
   // The crash leaves some lines with two copies, even in a ring with spare members.
   if (ingesters.length > 3) await injectFault(cluster, ingesters[0]!, "killed", 4000);
   for (const member of ingesters.toReversed()) {
