@@ -7,7 +7,9 @@
  * covered by a delete request, or was just read from another chunk that is indexed. Comparing lines
  * also settles marks without a reason, and chunks whose replacement was replaced in turn.
  */
+
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
+import { once } from "../../lib/concurrency/once.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { labelsEqual } from "../../lib/labels/labels.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
@@ -367,9 +369,4 @@ async function readRecordedReasons({ objects }: EvidenceOptions) {
 
 function formatRequestKey({ tenant, id, part, startMs, endMs }: DeleteRequest): string {
   return `${tenant}/${id}/${part}/${startMs}/${endMs}`;
-}
-
-function once<T>(load: () => Promise<T>): () => Promise<T> {
-  let result: Promise<T> | undefined;
-  return () => (result ??= load());
 }

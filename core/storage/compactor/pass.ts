@@ -8,6 +8,7 @@
  */
 
 import { UnknownVersion } from "../../lib/bytes/versioned-json.ts";
+import { once } from "../../lib/concurrency/once.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
 import { groupBy } from "../../model/maps.ts";
@@ -400,8 +401,7 @@ export async function runSweep(options: PassOptions): Promise<SweepReport> {
   const audit = new DeleteAudit(rewritten);
   // Such a clock takes the lease from a running compactor, and finds its newest marks due. That
   // compactor may yet take their chunks out of the index, and nothing else would delete them.
-  let jump: Promise<string | undefined> | undefined;
-  const hasJumped = async () => (await (jump ??= findLargeJump(options))) !== undefined;
+  const hasJumped = once(async () => (await findLargeJump(options)) !== undefined);
   for (const { objects, chunks } of options.locations) {
     if (swept.has(objects)) continue;
     swept.add(objects);

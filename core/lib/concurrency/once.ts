@@ -1,0 +1,5 @@
+/** Returns a function that loads on its first call. All calls share that result, even a failure. */
+export function once<T>(load: () => Promise<T>): () => Promise<T> {
+  let result: Promise<T> | undefined;
+  return () => (result ??= load());
+}
