@@ -12,6 +12,7 @@ import type { IdentityFile } from "../../storage/wal/identity-file.ts";
 import { WalWriter } from "../../storage/wal/writer.ts";
 import { INDEX_PERIOD_MS } from "../recent/part-indexer.ts";
 import type { Chunk } from "./active-stream.ts";
+import { detectBadSectors } from "./bad-sectors.ts";
 import { Checkpointer } from "./checkpointer.ts";
 import type { Ingester, IngesterDeps } from "./ingester.ts";
 import { recordReplayMetrics } from "./metrics.ts";
@@ -70,9 +71,13 @@ export class IngesterLifecycle {
   constructor(
     ingester: Ingester,
     sink: ChunkSink,
-    disk: WalDisk | undefined,
+    plainDisk: WalDisk | undefined,
     identity?: IdentityFile,
   ) {
+    const mustWait = () => this.#phase.name === "replaying";
+    const { clock } = ingester.deps;
+    const disk =
+      plainDisk && detectBadSectors(plainDisk, { clock, signal: this.#stop.signal, mustWait });
     this.#identity = identity;
     this.#ingester = ingester;
     this.#deps = ingester.deps;

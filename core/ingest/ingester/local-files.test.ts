@@ -163,6 +163,54 @@ test("a failed read is no loss, and is repeated", async () => {
   assert.equal(testbed.lifecycle.losses!.current, undefined);
 });
 
+for (const [discovery, discover] of Object.entries(DISCOVERIES)) {
+  test(`a part that stays unreadable, met by ${discovery}, is given up after a minute`, async () => {
+    const testbed = await fill();
+    const fault = { op: "read", path: testbed.ingester.lines.parts[0]!.path };
+    testbed.disk.faults.add(fault);
+    const discovered =
+      discovery === "a start" ? testbed.restart("process", [fault]) : discover(testbed);
+    // Until then the error may pass, and what needs the part fails.
+    discovered.catch(() => {});
+    await testbed.wait(70);
+    await testbed.lifecycle.flusher.flush();
+    await assertLines(testbed, inFirstPart);
+    assert.notEqual(testbed.lifecycle.losses!.current, undefined);
+  });
+}
+
+test("a part is not given up while the disk takes no writes, or for another error", async () => {
+  const read = { op: "read", path: "parts/*" };
+  for (const faults of [[read, { op: "sync" }], [{ ...read, error: "EACCES" }]]) {
+    const testbed = await fill();
+    for (const fault of faults) testbed.disk.faults.add(fault);
+    for (let round = 0; round < 2; round++) {
+      await assert.rejects(testbed.query("a"), /EIO|EACCES/);
+      await testbed.wait(70);
+    }
+    testbed.disk.faults.clear();
+    await assertLines(testbed);
+  }
+});
+
+test("a line that cannot be compared with an unreadable part stalls nothing, and counts once", async () => {
+  const testbed = await fill();
+  await testbed.push("c", "x", [[START + SECOND, "other"]]);
+  await testbed.index();
+  for (const { path } of testbed.ingester.lines.parts.slice(0, -1))
+    testbed.disk.faults.add({ op: "read", path });
+  const again = ENTRIES.filter(({ tenant }) => tenant === "a");
+  for (const { app, time, line } of again) await testbed.push("a", app, [[time, line]]);
+  assert.deepEqual(await testbed.query("c"), ["other"]);
+  await testbed.lifecycle.flushSelected(({ stream }) => stream.tenant === "c");
+  testbed.disk.faults.clear();
+  for (const step of [() => testbed.index(), () => testbed.lifecycle.flusher.flush()]) {
+    await step();
+    assert.equal(await testbed.query("a", 'count_over_time({app=~".+"} [1h])'), again.length);
+    await assertLines(testbed);
+  }
+});
+
 test("an ingester starts on a full disk, answers queries, and frees the disk by a flush", async () => {
   const testbed = await fill(new Testbed(new SimDisk({ capacity: 1 << 20 })));
   const fillDisk = async () => (await testbed.disk.append("other")).write(new Uint8Array(1 << 20));

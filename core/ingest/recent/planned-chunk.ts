@@ -65,7 +65,7 @@ export class PlannedChunk<Stream extends ChunkStream = ChunkStream> implements M
   expiresMs: number | undefined;
   /** Set if the chunk comes from the disk, so that an earlier process may have stored it too. */
   isReplayed = false;
-  /** Set if some of its rows may be unreadable. The counters still include them. */
+  /** Set if some of its rows may be unreadable or repeated. The counters still include them. */
   isDamaged = false;
   /** Created by the first query that reads the chunk. Cached results keep it after the flush. */
   history: ChunkHistory | undefined;

@@ -17,7 +17,7 @@ import { decodeRuns, RunCursor, writeRun } from "../../storage/wal/runs.ts";
 import { measureRows } from "./measure-rows.ts";
 import { byKey, type PlannedChunk } from "./planned-chunk.ts";
 import type { RowBuffer } from "./row-buffer.ts";
-import { readRows, requestAll, type ViewDeps } from "./rows-view.ts";
+import { type RowRequest, readRows, requestAll, type ViewDeps } from "./rows-view.ts";
 
 /** The earlier rows that are in memory for one comparison. */
 const BATCH_BYTES = 4 << 20;
@@ -43,7 +43,7 @@ export async function checkRuns(
     chunks.sort(byKey);
     for (let next = 0; next < chunks.length; ) {
       const checks: Check[] = [];
-      const requests = [];
+      const requests: RowRequest[] = [];
       for (let bytes = 0; next < chunks.length && bytes < BATCH_BYTES; next++) {
         const check = beginCheck(buffer, chunks[next]!);
         const { times, rows } = check.rows;
@@ -52,13 +52,25 @@ export async function checkRuns(
         bytes += 1024 + requests.at(-1)!.expectedBytes;
         await pacer.step();
       }
-      const earlier = await readRows(getView(tenant), requests, pacer);
+      const view = getView(tenant);
+      const earlier = await readRows(view, requests, pacer).catch(() => {
+        // All tenants wait for this, so a part that cannot be read is left out of the comparison.
+        for (const { chunk } of checks) tolerateDuplicates(chunk, buffer);
+        return readRows({ ...view, parts: [] }, requests, pacer);
+      });
       for (const [index, check] of checks.entries()) {
         finishCheck(buffer, check, earlier[index]!.map(decodeEncodedBlock));
         await pacer.step();
       }
     }
   }
+}
+
+/** Has the chunk stored soon, and read as text until then, which finds its duplicates. */
+function tolerateDuplicates(chunk: PlannedChunk, { number }: RowBuffer): void {
+  if (chunk.firstPart >= number) return;
+  chunk.closed = chunk.isDamaged = true;
+  chunk.firstIndexedPart = chunk.lastPart + 1;
 }
 
 function beginCheck({ out, uncheckedRuns }: RowBuffer, chunk: PlannedChunk): Check {

@@ -11,7 +11,13 @@ import { getOrInsert } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { nsToMsCeil } from "../../model/time.ts";
 import type { IndexedGroup, InMemoryBlock, SelectedRun } from "../../ports/log-source.ts";
+import {
+  computeTimeBounds,
+  groupOverlappingBlocks,
+  mergeBlocks,
+} from "../../storage/chunk/merge.ts";
 import { createScratchAllocator, decodeSection } from "../../storage/part/section.ts";
+import { decodeEncodedBlock } from "../../storage/store/open-span.ts";
 import { RunCursor } from "../../storage/wal/runs.ts";
 import type { Part } from "./part.ts";
 import type { PlannedChunk } from "./planned-chunk.ts";
@@ -66,7 +72,19 @@ export async function readRows(
   const batch = new BatchReader(view, requests, pacer);
   for (const part of view.parts) await batch.readPart(part);
   for (const buffer of view.buffers) batch.readBuffer(buffer);
-  return batch.readings.map(({ collector }) => collector.finish());
+  return batch.readings.map(({ chunk, collector }) =>
+    chunk.isDamaged ? deduplicate(collector.finish()) : collector.finish(),
+  );
+}
+
+function deduplicate(blocks: InMemoryBlock[]): InMemoryBlock[] {
+  return groupOverlappingBlocks(blocks).map((group) => {
+    const decoded = group.map(decodeEncodedBlock);
+    // A single block would be returned as it is.
+    const content = mergeBlocks([...decoded, decoded[0]!]).block;
+    const bounds = computeTimeBounds(group, undefined);
+    return { ...bounds, rows: content.rows, bytes: content.text.length, content };
+  });
 }
 
 /** Asks for all rows of a chunk in a time range, by default its whole one. */
@@ -155,7 +173,10 @@ class BatchReader {
           if (stored === undefined || offsets[frame + 1]! > storedStart + stored.length) {
             storedStart = offsets[frame]!;
             const end = offsets[findLastOfRead(frames, index, offsets) + 1]!;
-            stored = await part.read({ start: storedStart, end });
+            // A failure may be that of a later frame.
+            stored = await part
+              .read({ start: storedStart, end })
+              .catch(() => part.read({ start: storedStart, end: offsets[frame + 1]! }));
           }
           const start = offsets[frame]! - storedStart;
           const section = stored.subarray(start, offsets[frame + 1]! - storedStart);

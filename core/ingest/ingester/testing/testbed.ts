@@ -13,6 +13,7 @@ import { NOOP_METER } from "../../../ports/meter.ts";
 import { Querier } from "../../../query/engine/querier.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { SimDisk } from "../../../sim/disk.ts";
+import type { Fault } from "../../../sim/faults.ts";
 import { SIM_SCHEMA } from "../../../sim/schema.ts";
 import { MemoryObjectStore } from "../../../sim/store.ts";
 import { Bucket } from "../../../storage/store/bucket.ts";
@@ -67,10 +68,11 @@ export class Testbed {
   }
 
   /** With a new clock, the timers of the old ingester never fire. */
-  async restart(failure: "process" | "power" = "power"): Promise<void> {
+  async restart(failure: "process" | "power" = "power", faults: Fault[] = []): Promise<void> {
     await this.wait(0);
     this.disk.faults.clear();
     this.disk.crash(failure);
+    for (const fault of faults) this.disk.faults.add(fault);
     this.clock = new SimClock(this.clock.now() + SECOND);
     await this.start();
   }
