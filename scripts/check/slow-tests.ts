@@ -151,7 +151,6 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "core/config/random-keys.test.ts",
   "core/ingest/codec/decode.test.ts",
   "core/ingest/distributor/bombs.test.ts",
-  "core/ingest/ingester/flush-crash.test.ts",
   "core/ingest/ingester/local-files.test.ts",
   "core/ingest/ingester/many-streams.test.ts",
   "core/ingest/ingester/push-batches.test.ts",

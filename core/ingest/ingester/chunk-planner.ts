@@ -35,6 +35,11 @@ const MAX_SPAN_HIGH = Math.floor((DAY_MS * 1e6) / 2 ** 32) - 1;
 const ASSUMED_RATIO = 4;
 /** A chunk is decoded whole when it is stored, so this bounds the memory for that. */
 const MAX_RATIO = 12;
+/**
+ * A full chunk grows to this many times its size while it waits for a line with a new timestamp. The
+ * index does not say which of two chunks was first, so equal timestamps keep their order only within one.
+ */
+const TIE_FACTOR = 1.5;
 
 export interface PlannerDeps {
   readonly lines: RecentLines<Stream>;
@@ -85,18 +90,19 @@ export class ChunkPlanner {
       const isNewest = stream.advance(low, high);
       const lateDay = isNewest ? undefined : this.#findLateDay(stream, batch, row, high);
       const isCutDue = isReplicated && isNewest && !(toMsCeil(low, high) < stream.nextCutMs!);
+      const maxBytes = isNewest || lateDay !== undefined ? fullBytes : TIE_FACTOR * fullBytes;
       const continues =
         chunk !== undefined &&
         chunk.lateDay === lateDay &&
         !isCutDue &&
-        bytes + size < fullBytes &&
+        bytes + size < maxBytes &&
         !wouldSpanTooLong(chunk, high);
       if (!continues) {
         if (row > first) this.#addRun(record, chunk!, { batch, first, end: row }, isInOrder, nowMs);
         chunk = stream.findOpenChunk(lateDay);
         const cut = isCutDue ? this.#passCut(stream, chunk, toMsCeil(low, high)) : undefined;
         if (chunk !== undefined) {
-          const isFull = chunk.bytes + size >= fullBytes ? "full" : undefined;
+          const isFull = chunk.bytes + size >= maxBytes ? "full" : undefined;
           const reason = cut ?? (wouldSpanTooLong(chunk, high) ? "max_age" : isFull);
           if (reason !== undefined) chunk = this.#close(chunk, reason);
         }
@@ -118,7 +124,6 @@ export class ChunkPlanner {
   /** Registers a chunk that the recovery has found. */
   adopt(chunk: Chunk): void {
     chunk.stream.chunks.push(chunk);
-    if (this.#deps.settings.isReplicated) chunk.digests = new ChunkDigests();
     this.#deps.onCreated(chunk);
   }
 
@@ -143,13 +148,14 @@ export class ChunkPlanner {
     chunk.bytes += measureRows(rows) + (chunk.rows === 0 ? measureSharedSymbols(rows) : 0);
     chunk.rows += rows.end - rows.first;
     chunk.lastUpdatedMs = nowMs;
-    chunk.digests?.addRows(rows);
+    (chunk.digests ?? chunk.partialDigests)?.addRows(rows);
     record.add(chunk, rows, isInOrder);
   }
 
   #open(stream: Stream, lateDay: number | undefined, nowMs: number): Chunk {
     const chunk = this.#deps.lines.createChunk(stream, nowMs);
     chunk.lateDay = lateDay;
+    if (this.#deps.settings.isReplicated) chunk.digests = new ChunkDigests();
     this.#deps.meter.count("loki_ingester_chunks_created_total", 1);
     this.adopt(chunk);
     return chunk;

@@ -106,6 +106,8 @@ export class Ingester implements Pusher {
   readonly budget: MemoryBudget;
   readonly memory: IngesterMemory;
   readonly backlog: FlushBacklog;
+  /** The last result of `measureBacklog`. */
+  backlogBytes = 0;
   /** Set while an outage of the store has nearly filled the WAL's disk. Pushes are then rejected. */
   isDiskFull = false;
   /** Set once the ingester shares its streams with other replicas. Until then it owns them all. */
@@ -169,7 +171,7 @@ export class Ingester implements Pusher {
       earlyFlush: this.#earlyFlush,
       sink,
       onIndexed,
-      onSwept: () => void this.reportBacklog(),
+      onSwept: () => void this.measureBacklog(),
       onReleased: async () => {
         memory.measure();
         await parts.dropUnneeded();
@@ -200,13 +202,6 @@ export class Ingester implements Pusher {
     return [...this.lines.chunks.values()].filter(({ indexed }) => !indexed);
   }
 
-  /** Sets the gauge of the backlog, and returns its value. */
-  reportBacklog(): number {
-    const bytes = this.measureBacklog();
-    this.deps.meter.gauge("lokits_ingester_spilled_bytes", bytes);
-    return bytes;
-  }
-
   /** Estimates the stored size of the chunks that wait for this ingester's sweep. */
   measureBacklog(): number {
     let bytes = 0;
@@ -215,7 +210,9 @@ export class Ingester implements Pusher {
       if (isWaiting && !chunk.indexed && chunk.deferredMs === undefined)
         bytes += this.#estimateStoredBytes(chunk);
     }
-    return Math.round(bytes);
+    this.backlogBytes = Math.round(bytes);
+    this.deps.meter.gauge("lokits_ingester_spilled_bytes", this.backlogBytes);
+    return this.backlogBytes;
   }
 
   /** Rejects pushes from now on: before the WAL is open, and as the first step of shutdown. */

@@ -17,6 +17,7 @@ import { Checkpointer } from "./checkpointer.ts";
 import type { Ingester, IngesterDeps } from "./ingester.ts";
 import { recordReplayMetrics } from "./metrics.ts";
 import { Recovery } from "./recovery.ts";
+import { restoreDigests } from "./restore-digests.ts";
 import { StoreHealth } from "./store-health.ts";
 import type { Flusher, FlushProgress } from "./sweep.ts";
 import { DISK_CHECK_MS, WalDiskMonitor } from "./wal-disk-monitor.ts";
@@ -120,14 +121,15 @@ export class IngesterLifecycle {
 
   /** Replays the WAL, then starts accepting pushes. */
   async start(): Promise<void> {
+    const recovery = new Recovery(this.#ingester, this.flusher);
     if (this.#disk !== undefined) {
       await this.#disk.remove(SPILL_FOLDER);
-      const hasOlderFormat = await this.#replay(this.#disk);
+      await this.#replay(recovery, this.#disk);
       await this.losses?.start(this.wasWalDamaged);
       await this.#ingester.parts.removeUnlistedFiles();
       await this.#openWal(this.#disk);
       // The next start would take the same damage for a new loss, which reaches up to that start.
-      if ((this.wasWalDamaged && this.losses !== undefined) || hasOlderFormat)
+      if ((this.wasWalDamaged && this.losses !== undefined) || recovery.hasOlderFormat)
         void this.#tryCheckpoint();
     }
     const { signal } = this.#stop;
@@ -144,6 +146,7 @@ export class IngesterLifecycle {
     const { indexer, lines } = this.#ingester;
     this.#bufferAtLastPeriod = lines.buffer.number;
     this.#loops = Promise.all([
+      restoreDigests(this.#ingester, recovery.endPart, signal),
       indexer && this.#runPeriodically(INDEX_PERIOD_MS, () => indexer.update()),
       this.#runPeriodically(flushCheckPeriodMs, () => this.#sweep()),
       this.#runPeriodically(wal.checkpointDurationMs, () => this.#checkpointIfIdle()),
@@ -321,13 +324,11 @@ export class IngesterLifecycle {
     });
   }
 
-  /** Returns whether the WAL has records of another format than this ingester writes. */
-  async #replay(disk: WalDisk): Promise<boolean> {
+  async #replay(recovery: Recovery, disk: WalDisk): Promise<void> {
     const { logger, meter, clock } = this.#deps;
     const startMs = clock.ticksMs();
     meter.gauge("loki_ingester_wal_replay_active", 1);
     this.#phase = { name: "replaying", done: 0, total: 0 };
-    const recovery = new Recovery(this.#ingester, this.flusher);
     const report = await recovery.run(disk, {
       expected: this.#identity?.value,
       onDamage: ({ segment, offset, kind, what }) =>
@@ -347,7 +348,7 @@ export class IngesterLifecycle {
       corrupt: corrupt + holes,
       tookMs,
     });
-    if (report.records === 0 && report.damage.length === 0) return false;
+    if (report.records === 0 && report.damage.length === 0) return;
     logger.log("info", "WAL replayed", {
       segments,
       records,
@@ -358,13 +359,12 @@ export class IngesterLifecycle {
       torn,
       holes,
     });
-    return recovery.hasOlderFormat;
   }
 
   /** The periodic sweep. It also catches up on what an outage of the store has left undone. */
   async #sweep(): Promise<void> {
     const ingester = this.#ingester;
-    const isBehind = ingester.measureBacklog() > BEHIND_FRACTION * ingester.memory.holder.maxBytes;
+    const isBehind = ingester.backlogBytes > BEHIND_FRACTION * ingester.memory.holder.maxBytes;
     const uploadIndex = isBehind || this.#storeHealth.hasFailedUpload;
     await this.flusher.sweep({ uploadIndex, isUrgent: uploadIndex, signal: this.#stop.signal });
     // Another replica may have stored the chunks that failed here.
@@ -383,7 +383,7 @@ export class IngesterLifecycle {
     const { meter } = this.#deps;
     ingester.memory.measure();
     ingester.memory.relieve();
-    const backlogBytes = ingester.reportBacklog();
+    const backlogBytes = ingester.measureBacklog();
     meter.gauge("lokits_ingester_spill_files_bytes", ingester.parts.fileBytes);
     const isStoreDown = this.#storeHealth.outageMs > 0;
     ingester.backlog.update(backlogBytes, { isStoreDown });

@@ -263,6 +263,33 @@ for (const variant of ["at once", "after a kill", "after chunk_retain_period"]) 
   });
 }
 
+test("a purge that begins while a part is rewritten is not forgotten", async () => {
+  const testbed = await new Testbed().start();
+  const { disk } = testbed;
+  const { parts, lines } = testbed.ingester;
+  await testbed.push("a", "first", [[START, "first"]]);
+  await testbed.push("a", "second", [[START, "second"]]);
+  await testbed.push("a", "kept", [[START, "line ".repeat(100)]]);
+  const releaseAndPurge = (app: string) => {
+    for (const { key, stream } of lines.chunks.values())
+      if (stream.labelText.includes(app)) lines.chunks.delete(key);
+    parts.purge(checkTenant("a"));
+  };
+  await testbed.ingester.seal();
+  releaseAndPurge("first");
+  // The second chunk leaves after its rows were copied, and before the copy replaces the part.
+  const append = disk.append.bind(disk);
+  disk.append = (path) => {
+    disk.append = append;
+    releaseAndPurge("second");
+    return append(path);
+  };
+  for (const expected of [2, 1]) {
+    await parts.tidy();
+    assert.equal((await lines.parts[0]!.readShares()).length, expected);
+  }
+});
+
 test("a stopped ingester still reads its retained chunks from the parts", async () => {
   const testbed = await fill(new Testbed(new SimDisk(), { chunkRetainPeriodMs: 60_000 }));
   await testbed.lifecycle.stop({ flush: true });

@@ -4,16 +4,14 @@
  * limits. So are all rows in the WAL of Loki or of an earlier format, which the next checkpoint replaces.
  */
 
-import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
-import { decodeEncodedBlock } from "../../storage/store/open-span.ts";
 import type { WalRecord } from "../../storage/wal/record.ts";
 import { type ReplayOptions, type ReplayReport, replay } from "../../storage/wal/replay.ts";
 import type { Damage } from "../../storage/wal/segment-reader.ts";
+import { ChunkDigests } from "../recent/chunk-digests.ts";
 import {
   findUnlistedParts,
   type OpenedPart,
@@ -21,15 +19,10 @@ import {
   type PartListing,
 } from "../recent/open-parts.ts";
 import type { Part } from "../recent/part.ts";
-import { byKey } from "../recent/planned-chunk.ts";
-import type { Chunk, Stream } from "./active-stream.ts";
-import { splitChunks } from "./due-chunks.ts";
+import type { Stream } from "./active-stream.ts";
 import type { Ingester } from "./ingester.ts";
 import type { Flusher } from "./sweep.ts";
 import { type LoggedStream, WalRows } from "./wal-rows.ts";
-
-/** The rows that are read at once to compute their digests. */
-const DIGEST_BATCH = { maxChunks: Number.POSITIVE_INFINITY, maxBytes: 16 << 20 };
 
 export interface RecoveryOptions extends ReplayOptions {
   /** Restores only this tenant's lines. */
@@ -39,6 +32,8 @@ export interface RecoveryOptions extends ReplayOptions {
 export class Recovery {
   /** Whether the WAL has records of Loki or of an earlier format. */
   hasOlderFormat = false;
+  /** The number after that of the last restored part. */
+  endPart = 0;
   readonly #ingester: Ingester;
   /** Stores the replayed chunks if they fit neither on the disk nor into memory. */
   readonly #flusher: Flusher;
@@ -91,7 +86,7 @@ export class Recovery {
     manifest: PartListing,
     options: RecoveryOptions,
   ): Promise<void> {
-    const { lines, planner, deps } = this.#ingester;
+    const { lines, planner } = this.#ingester;
     const onDamage = (damage: Damage) => {
       this.#partDamage.push(damage);
       options.onDamage?.(damage);
@@ -102,7 +97,8 @@ export class Recovery {
       if (parts.at(-1) !== opened.part) parts.push(opened.part);
       lines.reserveKey(opened.highestCounter);
     }
-    lines.restoreParts(parts, (manifest.parts.at(-1)?.number ?? -1) + 1);
+    this.endPart = (manifest.parts.at(-1)?.number ?? -1) + 1;
+    lines.restoreParts(parts, this.endPart);
     // Damage may have left a chunk with a declaration and no row, or with rows and no declaration.
     for (const { key, rows } of lines.chunks.values()) if (rows === 0) lines.chunks.delete(key);
     if (this.#hasUndeclaredRows && this.#partDamage.length === 0)
@@ -112,7 +108,6 @@ export class Recovery {
     // A reader of the directory learns of damage as of any other, and goes on without those rows.
     lines.onLoss ??= async () =>
       onDamage({ kind: "corrupt", segment: "parts", offset: 0, what: "a frame is damaged" });
-    if (deps.settings.isReplicated) await this.#restoreDigests();
   }
 
   #restoreChunks({ part, tenant, declarations, shares }: OpenedPart): void {
@@ -123,6 +118,7 @@ export class Recovery {
       if (chunk === undefined) {
         const stream = this.#restoreStream(tenant, this.#rows.findStream(key)!);
         chunk = lines.restoreChunk(key, stream, deps.clock.ticksMs());
+        if (deps.settings.isReplicated) chunk.partialDigests = new ChunkDigests();
       }
       chunk.declarations++;
     }
@@ -137,23 +133,6 @@ export class Recovery {
       chunk.coverTime(maxTime);
       chunk.addPart(part.number);
       this.#entries += rows;
-    }
-  }
-
-  async #restoreDigests(): Promise<void> {
-    const { lines, deps } = this.#ingester;
-    const pacer = new Pacer(deps.clock, undefined, "ingest");
-    const byTenant = new Map<Tenant, Chunk[]>();
-    for (const chunk of lines.chunks.values())
-      getOrInsert(byTenant, chunk.stream.tenant, () => []).push(chunk);
-    for (const chunks of byTenant.values()) {
-      for (const batch of splitChunks(chunks.sort(byKey), DIGEST_BATCH)) {
-        for (const [index, blocks] of (await lines.readChunks(batch, pacer)).entries()) {
-          for (const rows of blocks.map(decodeEncodedBlock))
-            batch[index]!.digests?.addRows({ batch: rows, first: 0, end: rows.rows });
-          await pacer.step();
-        }
-      }
     }
   }
 

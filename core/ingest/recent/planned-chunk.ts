@@ -71,6 +71,8 @@ export class PlannedChunk<Stream extends ChunkStream = ChunkStream> implements M
   history: ChunkHistory | undefined;
   /** Kept only if streams are replicated. */
   digests: ChunkDigests | undefined;
+  /** Takes the place of `digests` after a start, until the rows in the restored parts are added. */
+  partialDigests: ChunkDigests | undefined;
   #minTime: bigint | undefined;
   #maxTime: bigint | undefined;
 

@@ -185,13 +185,21 @@ export class RecentLines<Stream extends ChunkStream = ChunkStream> {
     };
   }
 
-  /** Returns the blocks of some chunks of one tenant. Each is in time order, but they may overlap. */
-  async readChunks(chunks: readonly PlannedChunk[], pacer: Pacer): Promise<InMemoryBlock[][]> {
+  /**
+   * Returns the blocks of some chunks of one tenant. Each is in time order, but they may overlap.
+   * With `endPart`, only the parts before it are read.
+   */
+  async readChunks(
+    chunks: readonly PlannedChunk[],
+    pacer: Pacer,
+    endPart = Number.POSITIVE_INFINITY,
+  ): Promise<InMemoryBlock[][]> {
     await this.settle();
     const requests = chunks.map((chunk) => requestAll(chunk));
-    return await this.#whilePinned(() =>
-      readRows(this.#createTextView(chunks[0]!.stream.tenant), requests, pacer),
-    );
+    const view = this.#createTextView(chunks[0]!.stream.tenant);
+    const parts = view.parts.filter(({ number }) => number < endPart);
+    const buffers = view.buffers.filter(({ number }) => number < endPart);
+    return await this.#whilePinned(() => readRows({ ...view, parts, buffers }, requests, pacer));
   }
 
   /** Records the loss of a frame's rows, unless the store has them all. */

@@ -121,6 +121,6 @@ function dropDuplicates(chunk: PlannedChunk, rows: Block, earlier: readonly Bloc
   const range = { batch: dropped, first: 0, end: dropped.rows };
   chunk.rows -= dropped.rows;
   chunk.bytes -= measureRows(range);
-  chunk.digests?.addRows(range, -1);
+  (chunk.digests ?? chunk.partialDigests)?.addRows(range, -1);
   return pickRows(rows, numbers.filter(isNew));
 }

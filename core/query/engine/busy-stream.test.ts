@@ -164,6 +164,23 @@ test("each line counts once, regardless of chunk boundaries and duplicates", asy
   }
 });
 
+test("lines with equal timestamps keep their order when a chunk fills among them", async () => {
+  for (let seed = 1; seed <= rounds(12); seed++) {
+    const random = new Random(seed);
+    const entries = generateEntries(() => random.pick([0, 0, 1, 1000]));
+    const layout = { ...TINY_CHUNK_LAYOUT, targetSize: 200, flushedTenths: 10 * (seed % 2) };
+    const pushed = seed % 3 === 0 ? entries : withDuplicates(entries);
+    const querier = await createLayoutQuerier(pushed, { ...layout, keepsPushOrder: true });
+    const result = await runRangeQuery(querier, '{app="x"}');
+    assert.ok(result.kind === "streams");
+    assert.deepEqual(
+      result.streams.flatMap(({ entries }) => entries.map(({ line }) => line)),
+      entries.map(({ line }) => line),
+      `seed ${seed}`,
+    );
+  }
+});
+
 test("groupIntoScanRanges() splits a thousand touching chunks into small contiguous ranges", () => {
   const spans = Array.from({ length: 1000 }, (_, age) => {
     const low = BigInt(10 * age);

@@ -42,7 +42,7 @@ export interface InjectedBug {
 /** No replica makes up for a lost line, and kills are frequent. */
 const KILLED_SERVER = { topology: "single", killChance: 0.03, fullDiskChance: 0 } as const;
 
-/** The bugs of the ingester's local files. The first seeds with small parts detect them. */
+/** The bugs of the ingester's local files. checkpoint-bugs.test.ts detects them without the simulation. */
 export const CHECKPOINT_BUGS: readonly InjectedBug[] = [
   {
     name: "a manifest leaves out the chunks that are uploaded, but not yet indexed",

@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CHECKPOINT_BUGS, detectsBug } from "./injected-bugs.ts";
 import { runStorage } from "./run.ts";
 
 /** Enables every fault. `lagMs` is how far bucket listings may lag behind writes. */
@@ -36,12 +35,6 @@ for (const [seed, topology] of (["single", "cron", "cluster", "replicated"] as c
       "staleListings",
     ])
       assert.ok(counts[name]! > 0, `the run had no ${name}`);
-  });
-}
-
-for (const bug of CHECKPOINT_BUGS) {
-  test(`the simulation detects that ${bug.name}`, { timeout: 600_000 }, async () => {
-    for (let seed = 1; !(await detectsBug(seed, bug)); seed++) assert.ok(seed < 100, "not found");
   });
 }
 
