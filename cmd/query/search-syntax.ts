@@ -39,7 +39,9 @@ export function findSearchAfterQuery(text: string): SearchInput | undefined {
 /** Translates a search of local files to LogQL. In the result, `{}` selects all files. */
 export function translateForFiles({ logql, words }: SearchInput): string {
   const input = { logql: logql.replace(ALL_STREAMS, "{}"), words };
-  return compileSearch(input, { streamLabels: new Set(), hasMetadata: false });
+  // A stage of the user's may change the line after its level was detected.
+  const hasDetectedLevels = !logql.includes("|");
+  return compileSearch(input, { streamLabels: new Set(), hasMetadata: false, hasDetectedLevels });
 }
 
 /**

@@ -65,6 +65,8 @@ export interface Schema {
   /** The labels that every selected stream has. */
   readonly streamLabels: ReadonlySet<string>;
   readonly hasMetadata: boolean;
+  /** Whether every line whose text has a level has it as a label, which spares a second look. */
+  readonly hasDetectedLevels?: boolean;
   /** The stream labels that hide a field of the same name, which is the one that the search means. */
   readonly hiddenFields?: ReadonlySet<string>;
 }

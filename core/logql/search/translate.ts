@@ -8,7 +8,7 @@
 
 import { quote } from "../../lib/go/quote.ts";
 import { DETECTED_LEVEL, LEVEL_NAMES } from "../../model/levels.ts";
-import { DETECT_LEVEL_STAGE } from "../../model/line-level.ts";
+import { DETECT_LEVEL_STAGE, LEVEL_LABELS } from "../../model/line-level.ts";
 import { ALL_STREAMS } from "../../model/matcher.ts";
 import { extractedName } from "../stages/name-table.ts";
 import { sanitizeName } from "../stages/sanitize.ts";
@@ -76,7 +76,7 @@ export function compileSearch({ logql, words }: SearchInput, schema = DEFAULT_SC
   const condition = toCondition(parseSearch(words), schema);
   let query = logql;
   const lineFilters: string[] = [];
-  const labelStages = new LabelStages();
+  const labelStages = new LabelStages(schema.hasDetectedLevels === true);
   for (const required of flatten(condition, "and")) {
     const alternatives = flatten(required, "or");
     if (required.kind === "stream") query = addMatcher(query, required);
@@ -201,6 +201,11 @@ class LabelStages {
   #needsParsers = false;
   /** The number of text conditions so far, used to name their temporary labels. */
   #matchCount = 0;
+  readonly #hasDetectedLevels: boolean;
+
+  constructor(hasDetectedLevels: boolean) {
+    this.#hasDetectedLevels = hasDetectedLevels;
+  }
 
   /** Adds a condition that every line must meet. */
   add(condition: Condition): void {
@@ -246,6 +251,8 @@ class LabelStages {
     // The `?` keeps lines without a stored level, whose level is detected later.
     const test = isNegated ? `!~"${regex}"` : `=~"${regex}?"`;
     this.#storedLevelFilters.push(`| ${DETECTED_LEVEL}${test}`);
+    if (this.#hasDetectedLevels && !isNegated)
+      this.#storedLevelFilters.push(`| ${LEVEL_LABELS.map((name) => `${name}!=""`).join(" or ")}`);
   }
 
   #printFilter(condition: Condition): string {
