@@ -141,10 +141,12 @@ export class TimestampDetector {
   /** Detects the format from the first lines, whose offsets in `text` are `starts` and `ends`. */
   learn(text: Uint8Array, starts: ArrayLike<number>, ends: ArrayLike<number>): void {
     if (starts.length === 0) return;
-    this.#csv ??= detectColumns(text);
     const isFirstSample = this.#isFirstSample;
     this.#isFirstSample = false;
-    if (isFirstSample) this.#isIndentedJson = isIndentedJson(text);
+    if (isFirstSample) {
+      this.#csv ??= detectColumns(text);
+      this.#isIndentedJson = isIndentedJson(text);
+    }
     const timestampedLines = this.#vote(text, starts, ends);
     if (isFirstSample && timestampedLines <= starts.length * STRAY_SHARE)
       this.#inferPosition(text, starts, ends);

@@ -241,10 +241,11 @@ const NONE_FAILED =
   /\b(?:0|no) (?:\w+ )?(?:fail|error|warning)|(?:failed|failures?|errors?)[:=] *(?:0|null|nil|<nil>|false)\b/i;
 /**
  * A prefilter that lets most lines skip RULES. It must match every line that a failure rule or a
- * level above info matches, so extend it when adding a rule.
+ * level above info matches, so extend it when adding a rule. It is tested on the line in lower case,
+ * which is faster than ignoring case.
  */
 const NOTABLE =
-  /err|eror|alert|fail|fata|ftl|warn|wrn|crit|severe|emerg|panic|except|expect|not |couldn't|dubious|unable|denied|refused|timed out|killed|no such|memory|fault|undefined|wrong|exit|aborted|missing|invalid|crashed|mismatch|unstable|no output|no space|exceeded|stopped|halted|dumped|lifecycle|[✗✖✕×✘●❌]|! =>|\.[a-z]\w*:\d+[: ]|"level": ?\d|"PRIORITY"|"\$date"/i;
+  /err|eror|alert|fail|fata|ftl|warn|wrn|crit|severe|emerg|panic|except|expect|not |couldn't|dubious|unable|denied|refused|timed out|killed|no such|memory|fault|undefined|wrong|exit|aborted|missing|invalid|crashed|mismatch|unstable|no output|no space|exceeded|stopped|halted|dumped|lifecycle|[✗✖✕×✘●❌]|! =>|\.[a-z]\w*:\d+[: ]|"level": ?\d|"priority"|"\$date"/;
 /** The anchored part of the prefilter, which would otherwise be tried at every offset. */
 const NOTABLE_START =
   /^(?:___|---- |rspec |\*\* |! |Can't|Diff in |>> |\s+\[-\]|E |\s*\d+\) |[EWF<][\d!]|\d\d-|\d\d:\d\d \+)/i;
@@ -419,7 +420,7 @@ export function classify(message: string, storedLevel: string, leading?: string)
     if (
       LEVEL_ROLES[storedLevel] === undefined &&
       !NOTABLE_START.test(message) &&
-      !NOTABLE.test(message)
+      !NOTABLE.test(message.toLowerCase())
     )
       return { role: "other", text: message, lacksLevelWord: true };
     if (!isJson) declared = declaredLevel(message);

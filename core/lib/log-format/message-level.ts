@@ -181,10 +181,10 @@ export function declaredLevel(message: string): string {
 
 /** Fast path: the first `level` field outranks everything after it, so the rest need not be read. */
 export function leadingLevel(message: string): string | undefined {
+  const isObject = message.charCodeAt(0) === OPEN_BRACE;
+  if (!isObject && !message.includes("level=")) return undefined;
   if (LEADING_PINO.test(message)) return knownFormatLevel(message);
-  const name = (message.charCodeAt(0) === OPEN_BRACE ? LEADING_JSON : LEADING_LOGFMT).exec(
-    message,
-  )?.[1];
+  const name = (isObject ? LEADING_JSON : LEADING_LOGFMT).exec(message)?.[1];
   return name === undefined ? undefined : levelByName(name);
 }
 

@@ -206,7 +206,7 @@ export function mayShowTrace(line: string): boolean {
 
 /** Returns the syntax of the trace that this line proves, if any. */
 export function findSyntax(line: string): TraceSyntax | undefined {
-  return SYNTAXES.find(({ evidence }) => evidence.test(line));
+  return mayShowTrace(line) ? SYNTAXES.find(({ evidence }) => evidence.test(line)) : undefined;
 }
 
 const FRAMES = [
