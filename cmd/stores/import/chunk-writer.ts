@@ -5,16 +5,13 @@
  */
 
 import { DEFAULT_INGESTER } from "../../../core/ingest/ingester/settings.ts";
-import { crc32c } from "../../../core/lib/bytes/crc32c.ts";
 import type { Block, StreamId } from "../../../core/model/block.ts";
 import { DAY_MS, getChunkFormat, periodAt, type Schema } from "../../../core/model/schema.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
-import { msToNs, nsToMs, nsToMsCeil } from "../../../core/model/time.ts";
+import { msToNs, nsToMs } from "../../../core/model/time.ts";
 import { type Codecs, ENCODINGS } from "../../../core/ports/codecs.ts";
 import { ChunkBuilder } from "../../../core/storage/chunk/builder.ts";
 import { rowsWithin } from "../../../core/storage/chunk/merge.ts";
-import { encodeObject } from "../../../core/storage/chunk/object.ts";
-import { roundToKb } from "../../../core/storage/store/index/estimate-volume.ts";
 import type { ChunkSink } from "../../../core/storage/store/sink.ts";
 
 export interface ChunkWriterDeps {
@@ -53,7 +50,7 @@ export class ChunkWriter {
     this.#deps = deps;
   }
 
-  /** Appends rows, which must not be older than the stream's previous rows. */
+  /** Appends sorted rows, which must neither precede nor repeat the stream's previous rows. */
   async write(stream: StreamId, block: Block): Promise<void> {
     for (let row = 0; row < block.rows; ) {
       const openChunk = this.#getOrOpenChunk(stream, block.times[row]!);
@@ -166,14 +163,7 @@ export class ChunkWriter {
   async #upload({ stream, builder }: OpenChunk): Promise<void> {
     const { sink, tenant } = this.#deps;
     const { labels, fingerprint } = stream;
-    const chunk = await builder.close();
-    const { minTime, maxTime } = builder.bounds();
-    const fromMs = nsToMs(minTime);
-    const throughMs = nsToMsCeil(maxTime);
-    const object = encodeObject({ tenant, fingerprint, fromMs, throughMs, labels, chunk });
-    const checksum = crc32c(object);
-    const kb = roundToKb(builder.uncompressedSize);
-    const ref = { fromMs, throughMs, checksum, kb, entries: builder.rows };
+    const { ref, object } = await builder.closeAs({ tenant, labels, fingerprint });
     await sink.put({ tenant, labels, fingerprint, ref, object });
     this.#unindexedChunks++;
   }

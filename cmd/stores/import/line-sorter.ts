@@ -115,7 +115,10 @@ export class LineSorter {
       buffer.blocks = [];
       const lateRows = this.#countLateRows(buffer, block);
       if (lateRows > 0) await this.#holdBack(buffer, copyRowRange(block, 0, lateRows));
-      const end = lateRows + Math.ceil((block.rows - lateRows) * fraction);
+      let end = lateRows + Math.ceil((block.rows - lateRows) * fraction);
+      // Duplicates are only found among the rows that are written together.
+      if (this.#distinct === undefined && end > lateRows)
+        end = firstRowAt(toLanes(block.times), block.rows, block.times[end - 1]! + 1n);
       if (end > lateRows) {
         await this.#write(buffer.id, copyRowRange(block, lateRows, end));
         buffer.lastWrittenTime = block.times[end - 1]!;
@@ -131,7 +134,9 @@ export class LineSorter {
   #countLateRows({ lastWrittenTime }: StreamBuffer, block: Block): number {
     if (this.#isStrict) return block.rows;
     if (lastWrittenTime === undefined) return 0;
-    return firstRowAt(toLanes(block.times), block.rows, lastWrittenTime);
+    // A row that may repeat a written one goes into another chunk, where queries drop it.
+    const firstTime = this.#distinct === undefined ? lastWrittenTime + 1n : lastWrittenTime;
+    return firstRowAt(toLanes(block.times), block.rows, firstTime);
   }
 
   #write(stream: StreamId, block: Block): Promise<void> {

@@ -1,21 +1,17 @@
 /** Reads the rows of planned chunks, encodes them as Loki's chunks, and uploads those. */
 
-import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { release } from "../../lib/bytes/release.ts";
 import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
 import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import { type Block, sumRows } from "../../model/block.ts";
-import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { getChunkFormat, periodAt, type Schema } from "../../model/schema.ts";
-import { nsToMs, nsToMsCeil } from "../../model/time.ts";
+import { nsToMs } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
 import type { InMemoryBlock } from "../../ports/log-source.ts";
 import { ChunkBuilder } from "../../storage/chunk/builder.ts";
 import { groupOverlappingBlocks, mergeBlocks } from "../../storage/chunk/merge.ts";
-import { encodeObject } from "../../storage/chunk/object.ts";
-import { roundToKb } from "../../storage/store/index/estimate-volume.ts";
 import { decodeEncodedBlock } from "../../storage/store/open-span.ts";
 import type { ChunkSink } from "../../storage/store/sink.ts";
 import { ChunkDigests } from "../recent/chunk-digests.ts";
@@ -129,24 +125,14 @@ async function uploadChunk(
   }
   releaseBlocks(blocks);
   if (builder.rows === 0) return undefined;
-  const encoded = await builder.close(() => pacer.step());
-  const { minTime, maxTime } = builder.bounds();
-  const fromMs = nsToMs(minTime);
-  const throughMs = nsToMsCeil(maxTime);
-  const object = encodeObject({ tenant, fingerprint, fromMs, throughMs, labels, chunk: encoded });
-  if (
-    encoded.length >= MIN_SAMPLE_FRACTION * settings.chunkTargetSize ||
-    chunk.closeReason === "full"
-  )
-    stream.compressionRatio = chunk.bytes / encoded.length;
-  release(encoded);
-  const kb = roundToKb(builder.uncompressedSize);
-  const ref: ChunkRef = { fromMs, throughMs, checksum: crc32c(object), kb, entries: builder.rows };
+  const { ref, object, chunkBytes } = await builder.closeAs(stream);
+  if (chunkBytes >= MIN_SAMPLE_FRACTION * settings.chunkTargetSize || chunk.closeReason === "full")
+    stream.compressionRatio = chunk.bytes / chunkBytes;
   const encodeMs = clock.ticksMs() - startMs;
   chunk.segment ??= { isQueued: false };
   await sink.put({ tenant, labels, fingerprint, ref, object, segment: chunk.segment });
   const bytes = object.length;
   release(object);
   const { a = 0, b = 0 } = digests ?? {};
-  return { ref, minTime, maxTime, a, b, builder, bytes, encodeMs };
+  return { ref, ...builder.bounds(), a, b, builder, bytes, encodeMs };
 }

@@ -28,13 +28,13 @@ export function recordFlushMetrics(meter: Meter, chunk: FlushedChunk): void {
   meter.count("loki_ingester_chunk_stored_bytes_total", bytes, { tenant });
   meter.observe("loki_ingester_chunk_size_bytes", bytes);
   meter.observe("loki_ingester_chunk_age_seconds", Math.max(0, nowMs - nsToMs(minTime)) / 1000);
-  meter.observe("loki_ingester_chunk_utilization", builder.utilization);
+  meter.observe("loki_ingester_chunk_utilization", builder.getUtilization(bytes));
   meter.observe("loki_ingester_chunk_entries", rows);
   meter.observe("loki_ingester_samples_per_chunk", rows);
   meter.observe("loki_ingester_chunk_compression_ratio", builder.uncompressedSize / bytes);
   meter.observe("loki_ingester_chunk_bounds_hours", (nsToMs(maxTime) - nsToMs(minTime)) / HOUR_MS);
   meter.observe("loki_ingester_chunk_encode_time_seconds", encodeMs / 1000);
-  meter.observe("loki_ingester_blocks_per_chunk", builder.blocks.length);
+  meter.observe("loki_ingester_blocks_per_chunk", builder.blockCount);
 }
 
 /** Updates the memory gauges. It visits all streams, so call it only on a scrape. */

@@ -19,11 +19,8 @@ import type {
   StreamSpans,
   StreamVolume,
 } from "../../ports/log-source.ts";
-import {
-  estimateVolume,
-  roundToKb,
-  SMALL_BYTES,
-} from "../../storage/store/index/estimate-volume.ts";
+import { roundToKb } from "../../storage/chunk/layout.ts";
+import { estimateVolume, SMALL_BYTES } from "../../storage/store/index/estimate-volume.ts";
 import { sortByBytes } from "../../storage/tsdb/strings.ts";
 import type { SpanLister } from "../recent/listing.ts";
 import type { Chunk, Stream } from "./active-stream.ts";

@@ -11,15 +11,10 @@ export function decodeSymbols(bytes: Uint8Array, count: number): readonly string
   if (count > bytes.length) throw new Corrupt(`${count} symbols claimed in ${bytes.length} bytes`);
   const cursor = new ByteCursor(bytes);
   const symbols: string[] = [];
-  appendSymbols(cursor, count, symbols);
+  while (symbols.length < count) readBatch(cursor, count, symbols);
   if (cursor.remaining > 0)
     throw new Corrupt(`${cursor.remaining} bytes after the last of ${count} symbols`);
   return symbols;
-}
-
-/** Decodes the symbols at the cursor, until the list has `count`. */
-export function appendSymbols(cursor: ByteCursor, count: number, symbols: string[]): void {
-  while (symbols.length < count) readBatch(cursor, count, symbols);
 }
 
 /** Decodes symbols on demand, for readers of few rows. An out-of-range index reads as "". */

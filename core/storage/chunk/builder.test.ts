@@ -29,14 +29,13 @@ test("append() cuts a block when the head reaches the block size", async () => {
     [4n, "123456789012"],
     [5n, ""],
   ]);
-  assert.deepEqual(summarizeBlocks(builder), [
+  assert.deepEqual(await summarizeBlocks(builder), [
     [1n, 3n, 3],
     [4n, 4n, 1],
     [5n, 5n, 1],
   ]);
   assert.equal(builder.rows, 5);
   assert.deepEqual(builder.bounds(), { minTime: 1n, maxTime: 5n });
-  assert.equal(readTable(await builder.close()).blocks.length, 3);
 });
 
 test("hasSpaceFor() counts compressed blocks, the head, symbols and the new row", () => {
@@ -102,98 +101,24 @@ test("the reported sizes include lines, metadata pairs and symbols", async () =>
   );
   // Two lines of 5 bytes, 8 bytes for the metadata pair, and 3 for the symbols "k" and "vv".
   assert.equal(builder.uncompressedSize, 5 + 5 + 8 + 3);
-  assert.equal(builder.compressedSize, 5 + 5 + 8 + 3);
   // Without a target size, the capacity is ten blocks of 100 bytes.
-  assert.equal(builder.utilization, 21 / 1000);
+  assert.equal(builder.getUtilization(90), 21 / 1000);
   assert.ok(builder.memoryBytes > 21);
-  const chunk = await builder.close();
-  assert.equal(builder.compressedSize, chunk.length);
 });
 
-test("close() reorders only the blocks that overlap in time", async () => {
-  const late: TestRow[] = [
-    [10n, "1234567890"],
-    [20n, "1234567890"],
-    [15n, "abcdefghij"],
-    [15n, "z"],
-  ];
-  const builder = createBuilder(late);
-  assert.deepEqual(summarizeBlocks(builder), [
-    [10n, 10n, 1],
-    [20n, 20n, 1],
-    [15n, 15n, 2],
-  ]);
-  const chunk = await builder.close();
-  const expected = [
-    [[10n, "1234567890"]],
-    [
-      [15n, "abcdefghij"],
-      [15n, "z"],
-    ],
-    [[20n, "1234567890"]],
-  ];
-  assert.deepEqual(await readRows(chunk), expected);
-  assert.deepEqual(summarizeBlocks(builder), [
-    [10n, 10n, 1],
-    [15n, 15n, 2],
-    [20n, 20n, 1],
-  ]);
-  assert.deepEqual(await builder.close(), chunk, "closing again changes nothing");
-});
-
-test("rows of one timestamp share a block and are deduplicated, up to a size limit", async () => {
-  const rows = (...lines: string[]) => lines.map((line): TestRow => [1n, line]);
-  const sent = rows("1234567890", "abcdefghij", "x");
-  assert.deepEqual(summarizeBlocks(createBuilder([...sent, ...sent, [2n, "y"]])), [
+test("rows of one timestamp share a block, up to a size limit", async () => {
+  const sent = ["1234567890", "abcdefghij", "x"].map((line): TestRow => [1n, line]);
+  assert.deepEqual(await summarizeBlocks(createBuilder([...sent, [2n, "y"]])), [
     [1n, 1n, 3],
     [2n, 2n, 1],
   ]);
-  // Late duplicates of a block's last rows are removed on close.
-  const late: TestRow[] = [...sent, [2n, "y"], ...sent];
-  assert.deepEqual((await readRows(await createBuilder(late).close())).flat(), [
-    ...sent,
-    [2n, "y"],
-  ]);
-
   // One timestamp may grow a block to four times the block size, which is four of these rows.
   const many = Array.from({ length: 9 }, (_, index): TestRow => [1n, `123456789${index}`]);
-  const large = createBuilder([...many, ...many]);
-  assert.deepEqual(summarizeBlocks(large)[0], [1n, 1n, 4]);
-  assert.deepEqual((await readRows(await large.close())).flat(), many);
+  const blocks = await readRows(await createBuilder(many).close());
+  assert.deepEqual(blocks, [many.slice(0, 4), many.slice(4, 8), many.slice(8)]);
 });
 
-test("a rebuilt chunk has the symbols of its rows in their new order", async () => {
-  const builder = createBuilder([
-    [20n, "1234567890", [["late", "x"]]],
-    [10n, "1234567890", [["early", "y"]]],
-  ]);
-  const chunk = await builder.close();
-  const symbols = await readSymbols(chunk, readTable(chunk), portableCodecs);
-  assert.deepEqual(symbols, ["early", "y", "late", "x"]);
-});
-
-test("close() rebuilds only the overlapping blocks of a large chunk", async () => {
-  const rows = [1n, 2n, 3n, 5n, 4n, 6n, 7n, 8n].map(
-    (time): TestRow => [time, "12345", [["k", `${time}`]]],
-  );
-  let compressCalls = 0;
-  const compress: Codecs["compress"] = (...args) => {
-    compressCalls++;
-    return portableCodecs.compress(...args);
-  };
-  const codecs = { ...portableCodecs, compress };
-  // A row counts 13 bytes, so a block holds two, and only [3, 5] and [4, 6] overlap. The chunk is
-  // large because it exceeds half of the target size.
-  const builder = createBuilder(rows, { blockSize: 26, targetSize: 100, codecs });
-  const stored = (await readRows(await builder.close())).flat();
-  assert.deepEqual(
-    stored,
-    rows.toSorted(([a], [b]) => Number(a - b)),
-  );
-  assert.equal(compressCalls, 4 + 2 + 1, "all blocks, two again, the symbols");
-});
-
-test("rows round-trip in any order, encoding and size", async () => {
+test("sorted rows round-trip in any encoding and size", async () => {
   const row = fc.tuple(
     fc.bigInt({ min: -20n, max: 20n }),
     fc.string({ maxLength: 12 }),
@@ -204,16 +129,13 @@ test("rows round-trip in any order, encoding and size", async () => {
     targetSize: fc.constantFrom(0, 10),
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(row, { maxLength: 40 }), options, async (rows, chunkOptions) => {
+    fc.asyncProperty(fc.array(row, { maxLength: 40 }), options, async (generated, chunkOptions) => {
+      const rows = generated.toSorted(([a], [b]) => Number(a - b));
       const builder = createBuilder(rows, chunkOptions);
       const chunk = await builder.close();
       const blocks = await readRows(chunk);
       const stored = blocks.flat();
-      assert.ok(
-        stored.every(([time], position) => position === 0 || stored[position - 1]![0] <= time),
-      );
-      // Only duplicates may be dropped.
-      assert.deepEqual(new Set(stored.map(formatRow)), new Set(rows.map(formatRow)));
+      assert.deepEqual(stored.map(formatRow), rows.map(formatRow));
       assert.equal(builder.rows, stored.length);
     }),
     { seed: 23, numRuns: 200 },
@@ -222,9 +144,9 @@ test("rows round-trip in any order, encoding and size", async () => {
 
 test("an asynchronous codec produces the same chunk", async () => {
   const rows: TestRow[] = [
-    [3n, "1234567890"],
     [1n, "abcdefghij"],
     [2n, "x"],
+    [3n, "1234567890"],
   ];
   const finished = Promise.withResolvers<void>();
   const codecs: Codecs = {
@@ -245,7 +167,7 @@ test("an asynchronous codec produces the same chunk", async () => {
   ]);
 });
 
-test("close() can be retried after a codec failure without losing rows", async () => {
+test("close() reports that a block could not be compressed", async () => {
   let failures = 1;
   const flaky: Codecs = {
     ...portableCodecs,
@@ -262,10 +184,6 @@ test("close() can be retried after a codec failure without losing rows", async (
     { codecs: flaky },
   );
   await assert.rejects(async () => builder.close(), Unavailable);
-  assert.deepEqual((await readRows(await builder.close())).flat(), [
-    [1n, "1234567890"],
-    [2n, "x"],
-  ]);
 });
 
 test("encodeChunk() preserves block boundaries", async () => {
@@ -298,9 +216,9 @@ function createBuilder(
 }
 
 /** Returns `[minTime, maxTime, rows]` for each block of the builder, including the head. */
-function summarizeBlocks(builder: ChunkBuilder) {
-  builder.cut();
-  return builder.blocks.map(({ minTime, maxTime, rows }) => [minTime, maxTime, rows]);
+async function summarizeBlocks(builder: ChunkBuilder) {
+  const { blocks } = readTable(await builder.close());
+  return blocks.map(({ minTime, maxTime, rows }) => [minTime, maxTime, rows]);
 }
 
 function formatRow([time, ...rest]: TestRow): string {

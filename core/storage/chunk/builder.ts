@@ -1,233 +1,202 @@
 /**
- * Builds a chunk in memory. Rows (log entries) are appended to an open block, the head. A full head
- * is "cut": it becomes an immutable, compressed block. Appending is synchronous; with an
- * asynchronous codec, a cut block keeps its uncompressed bytes until compression ends. The names
- * and values of structured metadata ("symbols") are stored once per chunk, and rows refer to them
- * by index.
+ * Builds a chunk from rows (log entries) that are sorted by time and free of duplicates. They are
+ * appended to an open block, the head. A full head is "cut", and compressed in the background if
+ * the codec is asynchronous. The names and values of structured metadata ("symbols") are stored
+ * once per chunk, and rows refer to them by index.
  */
 
+import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { release } from "../../lib/bytes/release.ts";
 import type { Block } from "../../model/block.ts";
-import { ENCODINGS } from "../../ports/codecs.ts";
-import type { BlockFormat, CutBlock } from "./cut-block.ts";
-import { CutBlocks } from "./cut-block.ts";
-import { HeadBlock } from "./head.ts";
-import { MAX_BLOCK_ROWS, MAX_BLOCKS_WITHOUT_TARGET_SIZE } from "./layout.ts";
-import { computeTimeBounds, groupOverlappingBlocks, mergeBlocks } from "./merge.ts";
+import type { ChunkRef } from "../../model/chunk-ref.ts";
+import { nsToMs, nsToMsCeil } from "../../model/time.ts";
+import type { Codecs, Encoding } from "../../ports/codecs.ts";
+import { BlockWriter } from "./block-writer.ts";
+import { type CompressedBlock, writeChunk } from "./encode.ts";
+import {
+  MAX_BLOCK_ROWS,
+  MAX_BLOCKS_WITHOUT_TARGET_SIZE,
+  roundToKb,
+  type WrittenFormat,
+} from "./layout.ts";
+import { computeTimeBounds } from "./merge.ts";
 import { metadataBytes } from "./metadata-bytes.ts";
+import { type ChunkObject, encodeObject } from "./object.ts";
 import { SymbolTable } from "./symbol-table.ts";
 
-export interface ChunkOptions extends BlockFormat {
-  /**
-   * The head is cut when `HeadBlock.size` reaches this value. Use Infinity to cut only by calling
-   * `cut`.
-   */
-  readonly blockSize: number;
-  /** The compressed size at which the chunk is full. If 0, the chunk is full at ten blocks. */
-  readonly targetSize: number;
+export interface ChunkOptions {
+  readonly format: WrittenFormat;
+  readonly encoding: Encoding;
+  readonly codecs: Codecs;
+  /** The head is cut at this accounted size. By default, only `cut` ends a block. */
+  readonly blockSize?: number;
+  /** The compressed size at which the chunk is full. By default, it is full at ten blocks. */
+  readonly targetSize?: number;
 }
 
-/** Returns a promise when the caller should yield to the event loop. */
-export type MaybeYield = () => Promise<void> | undefined;
+/** A chunk as it is stored, and its entry in the index. */
+export interface StoredChunk {
+  readonly ref: ChunkRef;
+  readonly object: Uint8Array;
+}
+
+type CutBlock = Omit<CompressedBlock, "compressed"> & {
+  readonly compressed: Uint8Array | Promise<Uint8Array>;
+};
 
 /** Rows of one timestamp may grow a block to this multiple of the block size. */
 const MAX_BLOCK_GROWTH_FACTOR = 4;
+/** A head starts with this multiple of the last one's bytes, since blocks are usually similar. */
+const HEADROOM = 1.1;
 
 export class ChunkBuilder {
-  readonly #options: ChunkOptions;
-  #symbols = new SymbolTable();
-  #head: HeadBlock;
-  #blocks = new CutBlocks();
+  readonly #options: Required<ChunkOptions>;
+  readonly #symbols = new SymbolTable();
+  readonly #blocks: CutBlock[] = [];
+  #head: BlockWriter;
   /** The head has reached its size limit; the next row with another timestamp cuts it. */
   #isHeadFull = false;
-  /** Size of the chunk as it was last written; undefined when it has grown since. */
-  #closedSize: number | undefined;
+  #cutRows = 0;
+  #cutSize = 0;
+  /** The bytes of the cut blocks, estimated for those that are still being compressed. */
+  #compressedSize = 0;
+  /** The compression ratio of the last block. */
+  #compressionRatio = 1;
 
   constructor(options: ChunkOptions) {
-    this.#options = options;
-    this.#head = new HeadBlock(options.format, this.#symbols);
+    this.#options = { blockSize: Number.POSITIVE_INFINITY, targetSize: 0, ...options };
+    this.#head = new BlockWriter(options.format, this.#symbols);
   }
 
-  /** The cut blocks. The list is append-only; reordering the chunk replaces it. */
-  get blocks(): readonly CutBlock[] {
-    return this.#blocks.list;
+  /** The number of blocks that have been cut. */
+  get blockCount(): number {
+    return this.#blocks.length;
   }
 
   get rows(): number {
-    return this.#blocks.rows + this.#head.rows;
+    return this.#cutRows + this.#head.rows;
   }
 
   /** Bytes of lines plus the accounted size of structured metadata. */
   get uncompressedSize(): number {
-    return this.#head.size + this.#blocks.uncompressedSize + this.#symbols.size;
-  }
-
-  /** Size in bytes. An open chunk counts its head uncompressed. */
-  get compressedSize(): number {
-    return this.#closedSize ?? this.#head.size + this.#blocks.compressedSize + this.#symbols.size;
-  }
-
-  /** How full the chunk is, 1 for full. */
-  get utilization(): number {
-    const { targetSize, blockSize } = this.#options;
-    if (targetSize > 0) return this.compressedSize / targetSize;
-    return this.uncompressedSize / (MAX_BLOCKS_WITHOUT_TARGET_SIZE * blockSize);
+    return this.#head.size + this.#cutSize + this.#symbols.size;
   }
 
   /** Bytes of memory held. */
   get memoryBytes(): number {
-    return this.#head.memoryBytes + this.#blocks.compressedSize + this.#symbols.memoryBytes;
+    return this.#head.memoryBytes + this.#compressedSize + this.#symbols.memoryBytes;
+  }
+
+  /** How full the chunk is if it is encoded in so many bytes, 1 for full. */
+  getUtilization(encodedSize: number): number {
+    const { targetSize, blockSize } = this.#options;
+    if (targetSize > 0) return encodedSize / targetSize;
+    return this.uncompressedSize / (MAX_BLOCKS_WITHOUT_TARGET_SIZE * blockSize);
   }
 
   /** Returns the first and last timestamp, both inclusive. The chunk must not be empty. */
   bounds(): { minTime: bigint; maxTime: bigint } {
-    const { bounds } = this.#blocks;
-    const head = this.#head;
-    if (bounds === undefined && head.rows > 0)
-      return { minTime: head.minTime, maxTime: head.maxTime };
-    return computeTimeBounds(
-      bounds === undefined ? [] : [bounds],
-      head.rows > 0 ? head : undefined,
-    );
+    return computeTimeBounds(this.#blocks, this.#head.rows > 0 ? this.#head : undefined);
   }
 
   /** Whether the row fits. If not, the caller starts a new chunk. */
   hasSpaceFor(rows: Block, row: number): boolean {
     const { format, targetSize } = this.#options;
     if (this.#isHeadFull) this.#cutBefore(rows, row);
-    if (targetSize <= 0) return this.#blocks.list.length < MAX_BLOCKS_WITHOUT_TARGET_SIZE;
-    let size = this.#blocks.compressedSize + this.#head.size + rows.ends[row]! - rows.starts[row]!;
+    if (targetSize <= 0) return this.#blocks.length < MAX_BLOCKS_WITHOUT_TARGET_SIZE;
+    let size = this.#compressedSize + this.#head.size + rows.ends[row]! - rows.starts[row]!;
     if (format >= 4)
       size += this.#symbols.size + (rows.metadata ? metadataBytes(rows.metadata, row) : 0);
     return size < targetSize;
   }
 
   /** Copies a row into the head, cutting a full head first. */
-  append(rows: Block, row: number): "appended" | "duplicate" {
+  append(rows: Block, row: number): void {
     if (this.#isHeadFull) this.#cutBefore(rows, row);
-    this.#closedSize = undefined;
     const head = this.#head;
-    const appended = head.append(rows, row);
+    head.append(rows, row);
     this.#isHeadFull = head.size >= this.#options.blockSize || head.rows >= MAX_BLOCK_ROWS;
-    return appended;
   }
 
-  /**
-   * Cuts the full head before a row is appended. If the row has the head's newest timestamp and the
-   * head may still grow, the cut is postponed, so that the head can detect duplicates.
-   */
+  /** Appends the rows, and ends the block after them. */
+  appendBlock(block: Block): void {
+    for (let row = 0; row < block.rows; row++) this.append(block, row);
+    this.#cut();
+  }
+
+  /** Returns the encoded chunk. No row may be appended afterwards. */
+  async close(): Promise<Uint8Array> {
+    this.#cut();
+    const { format, encoding, codecs } = this.#options;
+    const blocks: CompressedBlock[] = [];
+    for (const block of this.#blocks) blocks.push({ ...block, compressed: await block.compressed });
+    const compressed =
+      format < 4 ? new Uint8Array(0) : await codecs.compress(encoding, this.#symbols.encode());
+    const symbols = { count: this.#symbols.count, compressed };
+    return writeChunk({ format, encoding, symbols, blocks });
+  }
+
+  /** Closes the chunk, which must not be empty, and wraps it as an object of this stream. */
+  async closeAs(
+    stream: Pick<ChunkObject, "tenant" | "fingerprint" | "labels">,
+  ): Promise<StoredChunk & { readonly chunkBytes: number }> {
+    const chunk = await this.close();
+    const { minTime, maxTime } = this.bounds();
+    const bounds = { fromMs: nsToMs(minTime), throughMs: nsToMsCeil(maxTime) };
+    const { tenant, fingerprint, labels } = stream;
+    const object = encodeObject({ tenant, fingerprint, labels, ...bounds, chunk });
+    const chunkBytes = chunk.length;
+    release(chunk);
+    const kb = roundToKb(this.uncompressedSize);
+    const ref = { ...bounds, checksum: crc32c(object), kb, entries: this.rows };
+    return { ref, object, chunkBytes };
+  }
+
+  /** Rows of one timestamp stay in one block if they can, so that blocks do not overlap. */
   #cutBefore(rows: Block, row: number): void {
     const { size, rows: count, maxTime } = this.#head;
     const canGrow =
       size < MAX_BLOCK_GROWTH_FACTOR * this.#options.blockSize && count < MAX_BLOCK_ROWS;
-    if (!canGrow || rows.times[row] !== maxTime) this.cut();
+    if (!canGrow || rows.times[row] !== maxTime) this.#cut();
   }
 
-  /**
-   * Turns the head into a compressed block and starts a new head. Does nothing if the head is
-   * empty.
-   */
-  cut(): void {
+  #cut(): void {
     this.#isHeadFull = false;
     const head = this.#head;
     if (head.rows === 0) return;
-    const block = this.#blocks.cut(head, this.#options);
-    this.#head = new HeadBlock(this.#options.format, this.#symbols, head.successorCapacity);
-    block.compress();
+    const { rows, minTime, maxTime, size: uncompressedSize } = head;
+    const capacity = Math.ceil(HEADROOM * head.payload().length);
+    this.#head = new BlockWriter(this.#options.format, this.#symbols, capacity);
+    this.#cutRows += rows;
+    this.#cutSize += uncompressedSize;
+    const compressed = this.#compress(head);
+    this.#blocks.push({ rows, minTime, maxTime, uncompressedSize, compressed });
   }
 
-  /**
-   * Cuts the head and returns the encoded chunk with its blocks in time order. The chunk stays
-   * appendable and may be closed again. `maybeYield` is awaited between long steps.
-   */
-  close(maybeYield?: MaybeYield): Uint8Array | Promise<Uint8Array> {
-    this.cut();
-    // Fast path: nothing to wait for and nothing to rearrange.
-    if (this.#blocks.areCompressed && this.#isOrdered()) return this.#write();
-    return this.#closeAsync(maybeYield);
-  }
-
-  async #closeAsync(maybeYield?: MaybeYield): Promise<Uint8Array> {
-    await this.#blocks.settle();
-    if (!this.#isOrdered()) await this.#rebuild(maybeYield);
-    await maybeYield?.();
-    return this.#write();
-  }
-
-  /**
-   * Re-appends rows in time order, without duplicates, so that blocks do not overlap.
-   *
-   * A small chunk is rebuilt completely, so that replicas store identical objects even if they
-   * received the rows in different orders. Large chunks differ between replicas anyway, so only
-   * their overlapping blocks are rebuilt.
-   */
-  async #rebuild(maybeYield?: MaybeYield): Promise<void> {
-    const rebuilt = new ChunkBuilder(this.#options);
-    const { targetSize } = this.#options;
-    const isLarge = targetSize > 0 && 2 * this.#blocks.compressedSize > targetSize;
-    // The blocks that are kept refer to symbols by index, so the table must be kept too.
-    if (isLarge) {
-      rebuilt.#symbols = this.#symbols;
-      rebuilt.#head = new HeadBlock(this.#options.format, this.#symbols);
-    }
-    for (const run of groupOverlappingBlocks(this.#blocks.list)) {
-      if (isLarge && run.length === 1) {
-        rebuilt.cut();
-        rebuilt.#blocks.add(run[0]!);
-        continue;
-      }
-      const blocks: Block[] = [];
-      for (const cutBlock of run) {
-        blocks.push(await cutBlock.read(this.#symbols.list));
-        await maybeYield?.();
-      }
-      const { block } = mergeBlocks(blocks);
-      for (let row = 0; row < block.rows; row++) {
-        rebuilt.append(block, row);
-        if (rebuilt.#isHeadFull) await maybeYield?.();
-      }
-      // Without compression, `text` may be a cut block's own bytes, which must stay valid.
-      if (this.#options.encoding !== ENCODINGS.none)
-        for (const { text } of [...blocks, block]) release(text);
-    }
-    rebuilt.cut();
-    await rebuilt.#blocks.settle();
-    this.#symbols = rebuilt.#symbols;
-    this.#head = rebuilt.#head;
-    this.#blocks = rebuilt.#blocks;
-  }
-
-  #write(): Uint8Array | Promise<Uint8Array> {
-    const recordSize = (chunk: Uint8Array) => {
-      this.#closedSize = chunk.length;
-      return chunk;
+  #compress(head: BlockWriter): CutBlock["compressed"] {
+    const payload = head.payload();
+    const estimatedSize = Math.ceil(this.#compressionRatio * payload.length);
+    this.#compressedSize += estimatedSize;
+    const finish = (compressed: Uint8Array) => {
+      // With the encoding "none", the codec returns a view of the head's buffer.
+      const bytes = compressed.buffer === payload.buffer ? compressed.slice() : compressed;
+      this.#compressedSize += bytes.length - estimatedSize;
+      this.#compressionRatio = bytes.length / payload.length;
+      head.release();
+      return bytes;
     };
-    const chunk = this.#blocks.write(this.#symbols, this.#options);
-    return chunk instanceof Promise ? chunk.then(recordSize) : recordSize(chunk);
-  }
-
-  /**
-   * Whether the blocks are in time order without overlap. If the caller cuts them (infinite block
-   * size), they may share a boundary timestamp.
-   */
-  #isOrdered(): boolean {
-    return this.#blocks.areOrdered(!Number.isFinite(this.#options.blockSize));
+    const compressed = this.#options.codecs.compress(this.#options.encoding, payload);
+    if (!(compressed instanceof Promise)) return finish(compressed);
+    const finished = compressed.then(finish);
+    // `close` reports the failure.
+    finished.catch(() => {});
+    return finished;
   }
 }
 
-/** Encodes blocks as one chunk. Block boundaries are preserved unless blocks overlap in time. */
-export function encodeChunk(
-  blocks: readonly Block[],
-  options: BlockFormat,
-): Uint8Array | Promise<Uint8Array> {
-  const builder = new ChunkBuilder({
-    ...options,
-    blockSize: Number.POSITIVE_INFINITY,
-    targetSize: 0,
-  });
-  for (const block of blocks) {
-    for (let row = 0; row < block.rows; row++) builder.append(block, row);
-    builder.cut();
-  }
+/** Encodes blocks as one chunk, with the same boundaries. */
+export function encodeChunk(blocks: readonly Block[], options: ChunkOptions): Promise<Uint8Array> {
+  const builder = new ChunkBuilder(options);
+  for (const block of blocks) builder.appendBlock(block);
   return builder.close();
 }

@@ -1,8 +1,7 @@
 /** Tests that deduplication takes linear time, by counting the bytes that it reads. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
-import { DuplicateDetector, NO_PAIRS, withoutDuplicates } from "./deduplicate.ts";
+import { withoutDuplicates } from "./deduplicate.ts";
 
 const ROWS = 200;
 const LINE_BYTES = 128;
@@ -29,16 +28,5 @@ function createSimilarLines(offset: number) {
 for (const offset of [61, 62, 127]) {
   test(`a block of lines that differ only in byte ${offset} is deduplicated in linear time`, () => {
     assert.equal(withoutDuplicates(createSimilarLines(offset), undefined)?.kept.length, ROWS - 1);
-  });
-
-  test(`a head of lines that differ only in byte ${offset} is deduplicated in linear time`, () => {
-    const block = createSimilarLines(offset);
-    const columns = { ...block, lanes: toLanes(block.times) };
-    const detector = new DuplicateDetector();
-    for (let row = 0; row < ROWS; row++) {
-      const isDuplicate = detector.has({ columns, getPairs: () => NO_PAIRS }, row, NO_PAIRS, true);
-      assert.equal(isDuplicate, row === ROWS - 1);
-      detector.add(columns, row, NO_PAIRS);
-    }
   });
 }

@@ -1,15 +1,8 @@
 /**
  * Detects duplicate log entries: rows with the same timestamp, line and structured metadata.
- * `withoutDuplicates` processes a complete block, and `DuplicateDetector` checks rows as they are
- * appended to a head block. Both compare rows with equal timestamps pairwise, and switch to a hash
- * table when there are many.
+ * Rows with equal timestamps are compared pairwise, or through a hash table if there are many.
  */
-import {
-  compareTimes,
-  firstRowAfter,
-  timeOrder,
-  toLanes,
-} from "../../lib/bytes/timestamp-lanes.ts";
+import { compareTimes, timeOrder, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { endsStep, type Steps } from "../../lib/concurrency/steps.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import { identityOrder } from "./sort.ts";
@@ -242,7 +235,7 @@ export function pairsToStrings(pairs: Pairs): readonly string[] {
   return texts;
 }
 
-export const NO_PAIRS: Pairs = { symbols: [], pairs: new Uint32Array(0), start: 0, end: 0 };
+const NO_PAIRS: Pairs = { symbols: [], pairs: new Uint32Array(0), start: 0, end: 0 };
 
 /** An order-independent hash. Equal strings must have equal indexes. */
 function hashPairs(pairs: Uint32Array, start: number, end: number): number {
@@ -276,62 +269,6 @@ function isSubset(subset: Pairs, superset: Pairs): boolean {
     if (other === end) return false;
   }
   return true;
-}
-
-interface HeadRows {
-  readonly columns: TimedLines;
-  getPairs(row: number): Pairs;
-}
-
-/**
- * Detects duplicates as rows are appended to a chunk's open block. Rows that arrived in time order
- * are searched by timestamp. Once a row arrives out of order, it and all later rows go into a hash
- * table. The earlier rows are hashed too only if many of them share a timestamp.
- */
-export class DuplicateDetector {
-  /** The hash table. As long as it is undefined, all rows are in time order. */
-  #index: RowHashTable | undefined;
-  /** The number of leading rows that are in time order and are not in `#index`. */
-  #sortedPrefixLength = 0;
-
-  /**
-   * Whether the hash table is in use, in which case the caller must `add` every row that it keeps.
-   */
-  get isIndexing(): boolean {
-    return this.#index !== undefined;
-  }
-
-  add(columns: TimedLines, row: number, pairs: Pairs): void {
-    this.#index?.add(hashEntry(columns, row, pairs), row);
-  }
-
-  /**
-   * Whether `row`, the row being appended, duplicates an earlier one. `pairs` is its metadata, and
-   * `isLatest` is true if its timestamp equals the newest so far.
-   */
-  has({ columns, getPairs }: HeadRows, row: number, pairs: Pairs, isLatest: boolean): boolean {
-    const { lanes } = columns;
-    const isSameEntry = (other: number) =>
-      sameTimeAndLine(columns, row, other) && samePairs(pairs, getPairs(other));
-    // Fast path: rows of the latest time lie together at the end.
-    const isAtEnd = isLatest && this.#index === undefined;
-    const sortedCount = this.#index === undefined ? row : this.#sortedPrefixLength;
-    const after = isAtEnd ? row : firstRowAfter(lanes, sortedCount, row);
-    // Scans the sorted rows with this timestamp backwards, up to the pairwise limit.
-    let other = after - 1;
-    for (; other >= 0 && after - other <= MAX_PAIRWISE_ROWS; other--) {
-      if (compareTimes(lanes, row, lanes, other) !== 0) break;
-      if (isSameEntry(other)) return true;
-    }
-    const hasFewTies = after - other <= MAX_PAIRWISE_ROWS;
-    if (hasFewTies && isAtEnd) return false;
-    this.#index ??= new RowHashTable();
-    // If there were too many ties to scan, the sorted rows move into the hash table too.
-    this.#sortedPrefixLength = hasFewTies ? sortedCount : 0;
-    for (let earlier = this.#sortedPrefixLength; earlier < sortedCount; earlier++)
-      this.add(columns, earlier, getPairs(earlier));
-    return this.#index.find(hashEntry(columns, row, pairs), isSameEntry) !== NO_ROW;
-  }
 }
 
 /** Stands in for a row number when there is no such row. */

@@ -17,8 +17,8 @@ export interface ChunkContents {
   readonly format: WrittenFormat;
   readonly encoding: Encoding;
   /**
-   * The symbol table: the names and values of structured metadata. It is compressed like the
-   * blocks, except in a checkpoint, where it is uncompressed. Format 3 does not store the table.
+   * The symbol table: the names and values of structured metadata, compressed like the blocks.
+   * Format 3 does not store the table.
    */
   readonly symbols: { readonly count: number; readonly compressed: Uint8Array };
   readonly blocks: readonly CompressedBlock[];

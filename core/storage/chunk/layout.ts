@@ -55,3 +55,8 @@ export const HEAD_WITH_METADATA = 5;
 export function isWrittenFormat(format: number): format is WrittenFormat {
   return format === 3 || format === 4;
 }
+
+/** Rounds a byte count to the nearest KiB, as the index stores it. */
+export function roundToKb(bytes: number): number {
+  return Math.round(bytes / 1024);
+}

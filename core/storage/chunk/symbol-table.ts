@@ -4,8 +4,6 @@
  * as strings would take three times the memory and lengthen every garbage collection.
  */
 import { growArray } from "../../lib/bytes/copy.ts";
-import { ByteCursor } from "../../lib/bytes/cursor.ts";
-import { appendSymbols } from "../../lib/bytes/symbols.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { uvarintSize, writeUvarint } from "../../lib/bytes/varint.ts";
 import type { MetadataColumn } from "../../model/block.ts";
@@ -36,14 +34,12 @@ function startTranslation(source: readonly string[], target: SymbolTable): void 
   translation.slots = new Int32Array(4 * source.length);
 }
 
-/** A table this small is searched without a hash table, and its strings are not cached. */
-const MAX_SCANNED_SYMBOLS = 24;
 const INITIAL_SLOTS = 64;
 const MAX_LOAD = 3 / 4;
 /** A slot has the symbol's offset plus one, or 0 if it is free, then its index and its hash. */
 const SLOT_SIZE = 3;
-const MIN_CAPACITY = 32;
-const MIN_GROWTH_BYTES = 64;
+const MIN_CAPACITY = 256;
+const NO_SLOTS = new Int32Array(0);
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 export class SymbolTable {
@@ -51,34 +47,7 @@ export class SymbolTable {
   #length = 0;
   #count = 0;
   #size = 0;
-  #slots: Int32Array | undefined;
-  /** The strings of the first `length` bytes, while a reader uses them. */
-  #decoded: { readonly symbols: WeakRef<string[]>; readonly length: number } | undefined;
-
-  constructor(symbols: readonly string[] = []) {
-    for (const symbol of symbols) {
-      // A repeated symbol keeps its place, so that indexes do not shift. Lookups find its first
-      // occurrence.
-      const position = this.#count;
-      if (this.intern(symbol) < position) this.#append(encodeKey(symbol));
-    }
-  }
-
-  /** The symbols so far. Indexes never change, and a later call may extend the same array. */
-  get list(): readonly string[] {
-    const cached = this.#decoded?.symbols.deref();
-    if (cached?.length === this.#count) return cached;
-    const symbols = cached ?? [];
-    const offset = cached === undefined ? 0 : this.#decoded!.length;
-    const isSmall = this.#slots === undefined;
-    appendSymbols(
-      new ByteCursor(isSmall ? this.encode() : this.#bytes, offset),
-      this.#count,
-      symbols,
-    );
-    if (!isSmall) this.#decoded = { symbols: new WeakRef(symbols), length: this.#length };
-    return symbols;
-  }
+  #slots: Int32Array = NO_SLOTS;
 
   get count(): number {
     return this.#count;
@@ -90,15 +59,14 @@ export class SymbolTable {
   }
 
   get memoryBytes(): number {
-    return this.#bytes.length + (this.#slots?.byteLength ?? 0);
+    return this.#bytes.length + this.#slots.byteLength;
   }
 
   intern(symbol: string): number {
-    return this.#internKey(encodeKey(symbol));
-  }
-
-  #internKey(keySize: number): number {
-    const index = this.#slots === undefined ? this.#scan(keySize) : this.#findOrReserve(keySize);
+    const keySize = encodeKey(symbol);
+    if (SLOT_SIZE * this.#count >= MAX_LOAD * this.#slots.length)
+      this.#slots = growSlots(this.#slots);
+    const index = this.#findOrReserve(keySize);
     if (index === this.#count) this.#append(keySize);
     return index;
   }
@@ -131,40 +99,26 @@ export class SymbolTable {
     return this.#bytes.slice(0, this.#length);
   }
 
-  /** Returns the index of `key`, or the next index if it is new. */
-  #scan(keySize: number): number {
-    const bytes = this.#bytes;
-    let index = 0;
-    for (let offset = 0; index < this.#count; index++, offset = skipSymbol(bytes, offset))
-      if (equalsKey(bytes, offset, keySize)) break;
-    return index;
-  }
-
-  /** Like `#scan`. A new key gets a slot with the given offset and index. */
-  #findOrReserve(keySize: number, offset = this.#length, index = this.#count): number {
-    const slots = this.#slots!;
+  /** Returns the index of `key`. A new key gets a slot with the next index. */
+  #findOrReserve(keySize: number): number {
+    const slots = this.#slots;
     const hash = hashKey(keySize);
     let slot = firstSlot(slots, hash);
     for (; slots[slot] !== 0; slot = nextSlot(slots, slot)) {
       if (slots[slot + 2] === hash && equalsKey(this.#bytes, slots[slot]! - 1, keySize))
         return slots[slot + 1]!;
     }
-    slots[slot] = offset + 1;
-    slots[slot + 1] = index;
+    slots[slot] = this.#length + 1;
+    slots[slot + 1] = this.#count;
     slots[slot + 2] = hash;
-    return index;
+    return this.#count;
   }
 
   #append(keySize: number): void {
     const offset = this.#length;
     const end = offset + keySize;
-    if (end > this.#bytes.length) {
-      const growth = Math.max(MIN_GROWTH_BYTES, offset >> 1);
-      this.#bytes = growArray(
-        this.#bytes,
-        offset === 0 ? Math.max(MIN_CAPACITY, end) : end + growth,
-      );
-    }
+    if (end > this.#bytes.length)
+      this.#bytes = growArray(this.#bytes, Math.max(MIN_CAPACITY, 2 * end));
     const bytes = this.#bytes;
     const source = key;
     for (let position = 0; position < keySize; position++)
@@ -172,20 +126,6 @@ export class SymbolTable {
     this.#length = end;
     this.#size += keySize - prefixSize(source);
     this.#count++;
-    const slots = this.#slots;
-    if (slots === undefined) {
-      if (this.#count > MAX_SCANNED_SYMBOLS) this.#hashAll();
-    } else if (SLOT_SIZE * this.#count > MAX_LOAD * slots.length) this.#slots = doubleSlots(slots);
-  }
-
-  #hashAll(): void {
-    this.#slots = new Int32Array(SLOT_SIZE * INITIAL_SLOTS);
-    for (let index = 0, offset = 0; index < this.#count; index++) {
-      const end = skipSymbol(this.#bytes, offset);
-      key = this.#bytes.slice(offset, end);
-      this.#findOrReserve(key.length, offset, index);
-      offset = end;
-    }
   }
 }
 
@@ -229,12 +169,6 @@ function prefixSize(encoded: Uint8Array): number {
   return size;
 }
 
-function skipSymbol(bytes: Uint8Array, offset: number): number {
-  if (bytes[offset]! < 0x80) return offset + 1 + bytes[offset]!;
-  const cursor = new ByteCursor(bytes, offset);
-  return cursor.uvarint() + cursor.offset;
-}
-
 /** A random seed keeps clients from choosing symbols that collide. No result depends on it. */
 const HASH_SEED = (Math.random() * 2 ** 32) | 0;
 
@@ -256,8 +190,8 @@ function nextSlot(slots: Int32Array, slot: number): number {
   return slot + SLOT_SIZE === slots.length ? 0 : slot + SLOT_SIZE;
 }
 
-function doubleSlots(old: Int32Array): Int32Array {
-  const slots = new Int32Array(2 * old.length);
+function growSlots(old: Int32Array): Int32Array {
+  const slots = new Int32Array(Math.max(SLOT_SIZE * INITIAL_SLOTS, 2 * old.length));
   for (let oldSlot = 0; oldSlot < old.length; oldSlot += SLOT_SIZE) {
     if (old[oldSlot] === 0) continue;
     let slot = firstSlot(slots, old[oldSlot + 2]!);

@@ -12,15 +12,14 @@ import { SymbolTable } from "./symbol-table.ts";
 test("a symbol keeps the index of its first occurrence, in tables of any size", () => {
   const random = new Random(1);
   const drawSymbol = () => `id-${random.int(0, 1500)}`;
-  // A restored table may have repeated symbols.
-  const expected = ["a", "a", ...Array.from({ length: 300 }, drawSymbol)];
-  const table = new SymbolTable(expected);
+  const expected: string[] = [];
+  const table = new SymbolTable();
   for (let step = 0; step < 3000; step++) {
     const symbol = drawSymbol();
     if (!expected.includes(symbol)) expected.push(symbol);
     assert.equal(table.intern(symbol), expected.indexOf(symbol));
   }
-  assert.deepEqual(table.list, expected);
+  assert.deepEqual(decodeSymbols(table.encode(), table.count), expected);
 });
 
 test("a table lists and encodes symbols of any size and alphabet, also between additions", () => {
@@ -35,19 +34,21 @@ test("a table lists and encodes symbols of any size and alphabet, also between a
       const symbol = text + random.pick(["", `${random.int(0, 10)}`]);
       if (!expected.includes(symbol)) expected.push(symbol);
       assert.equal(table.intern(symbol), expected.indexOf(symbol));
-      if (random.chance(0.2)) assert.deepEqual(table.list, expected);
+      if (random.chance(0.2))
+        assert.deepEqual(decodeSymbols(table.encode(), table.count), expected);
     }
     assert.deepEqual(decodeSymbols(table.encode(), table.count), expected);
     assert.equal(table.size, utf8(expected.join("")).length);
   }
 });
 
-test("internRow() gives the same indexes as intern(), also if the table has repeats", () => {
+test("internRow() gives the same indexes as intern()", () => {
   const random = new Random(2);
   const drawSymbols = (length: number) => Array.from({ length }, () => random.pick([..."abcde"]));
   const row = { pairStarts: Uint32Array.of(0, 2), pairs: Uint32Array.of(0, 1, 2, 3) };
   for (let round = 0; round < 200; round++) {
-    const table = new SymbolTable(drawSymbols(random.int(0, 5)));
+    const table = new SymbolTable();
+    for (const symbol of drawSymbols(random.int(0, 5))) table.intern(symbol);
     const symbols = drawSymbols(4);
     const indexes = [...table.internRow({ ...row, symbols }, 0)];
     assert.deepEqual(

@@ -167,23 +167,15 @@ test("empty lines and timestamps before 1970 are preserved where Loki drops them
   ]);
 
   // An entry before 1970 is kept.
-  const rows: TestRow[] = [
-    [20n, "b"],
-    [10n, "a"],
+  const expected: TestRow[] = [
+    [-5n, "neg"],
     [10n, "a"],
     [10n, ""],
-    [-5n, "neg"],
+    [20n, "b"],
   ];
   const builder = new ChunkBuilder({ ...OPTIONS, format: 4, encoding: ENCODINGS.none });
-  const appended = rows.map((_, row) => builder.append(rowsToBlock(rows), row));
-  assert.deepEqual(appended, ["appended", "appended", "duplicate", "appended", "appended"]);
+  appendAll(builder, expected);
   assert.deepEqual([builder.rows, builder.uncompressedSize], [4, 5]);
-  const expected = [
-    [-5n, "neg"],
-    [10n, "a"],
-    [10n, ""],
-    [20n, "b"],
-  ];
   assert.deepEqual((await readRows(await builder.close())).flat(), expected);
 
   // An empty line that is alone in the last block is kept.
@@ -202,9 +194,9 @@ test("empty lines and timestamps before 1970 are preserved where Loki drops them
 
   const withRowsLokiKept = new ChunkBuilder({ ...OPTIONS, format: 4, encoding: ENCODINGS.none });
   appendAll(withRowsLokiKept, [
-    [20n, "b"],
     [10n, "a"],
     [10n, ""],
+    [20n, "b"],
   ]);
   assert.equal(
     toHex(await withRowsLokiKept.close()),

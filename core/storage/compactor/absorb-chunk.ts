@@ -75,7 +75,7 @@ export async function absorbChunk(job: AbsorbJob, options: EncodeOptions): Promi
     await encodeUntil(maxTime + 1n, job.mayExtend(neighbour) ? neighbour : undefined);
   }
   await encodeUntil(window.through);
-  // The encoder drops an entry that a block repeats, although queries return it twice.
+  // Merging drops an entry that a block repeats, although queries return it twice.
   if (created.reduce((rows, { ref }) => rows + ref.entries, 0) !== expectedRows)
     throw new Corrupt("the new chunks have another number of lines than the originals");
   await verifyCoverage(job, { extended, created }, options);

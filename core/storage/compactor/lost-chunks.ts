@@ -25,7 +25,7 @@ import {
   type TenantSeries,
 } from "../repair/index-walk.ts";
 import { openBlock, openChunk } from "../repair/open-chunk.ts";
-import { encodeCopy, startCopy } from "../repair/rewrite-chunk.ts";
+import { startCopy } from "../repair/rewrite-chunk.ts";
 import type { Window } from "../tsdb/chunk-list.ts";
 import { type Table, tableNamed } from "../tsdb/table.ts";
 import { IndexWriter } from "../tsdb/writer.ts";
@@ -205,11 +205,9 @@ async function copyReadableBlocks(
   const builder = startCopy(chunk.table, codecs);
   for (const meta of chunk.table.blocks) {
     const block = await openBlock(chunk, meta, codecs).catch(ignoreCorrupt);
-    if (block === undefined || block.rows === 0) continue;
-    for (let row = 0; row < block.rows; row++) builder.append(block, row);
-    builder.cut();
+    if (block !== undefined) builder.appendBlock(block);
   }
-  return builder.rows === 0 ? undefined : await encodeCopy({ ...chunk, labels }, builder);
+  return builder.rows === 0 ? undefined : await builder.closeAs({ ...chunk, labels });
 }
 
 function ignoreCorrupt(error: unknown): undefined {

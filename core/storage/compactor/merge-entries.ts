@@ -1,23 +1,15 @@
-/**
- * Encodes the log entries of several chunks of one stream as fewer chunks, without duplicates. The
- * originals will be deleted, so the result is decoded again and compared with them. merge-chunks.ts
- * chooses the chunks and stores the result.
- */
-import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { compareTimes, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { Block } from "../../model/block.ts";
-import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { DAY_MS } from "../../model/schema.ts";
-import { msToNs, nsToMs, nsToMsCeil } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import { ChunkBuilder, type ChunkOptions } from "../chunk/builder.ts";
+import { ChunkBuilder, type ChunkOptions, type StoredChunk } from "../chunk/builder.ts";
 import { type ChunkTable, readBlock, readSymbols, readTable } from "../chunk/decode.ts";
 import { getRowPairs, sameLine, samePairs, withoutDuplicates } from "../chunk/deduplicate.ts";
 import { mergeBlocks, rowsWithin } from "../chunk/merge.ts";
-import { type ChunkObject, encodeObject, openObject } from "../chunk/object.ts";
-import { roundToKb } from "../store/index/estimate-volume.ts";
+import { type ChunkObject, openObject } from "../chunk/object.ts";
 
 export interface DecodedChunk {
   readonly object: ChunkObject;
@@ -26,10 +18,7 @@ export interface DecodedChunk {
   readonly blocks: readonly Block[];
 }
 
-export interface MergedChunk {
-  readonly ref: ChunkRef;
-  readonly object: Uint8Array;
-}
+export type MergedChunk = StoredChunk;
 
 const ROWS_PER_YIELD = 1024;
 
@@ -118,15 +107,8 @@ export class ChunkEncoder {
     const builder = this.#builder;
     if (builder.rows === 0) return;
     this.#builder = new ChunkBuilder(this.#options);
-    const chunk = await builder.close();
-    const { minTime, maxTime } = builder.bounds();
-    const bounds = { fromMs: nsToMs(minTime), throughMs: nsToMsCeil(maxTime) };
-    const object = encodeObject({ ...this.#header, ...bounds, chunk });
-    const kb = roundToKb(builder.uncompressedSize);
-    this.#chunks.push({
-      object,
-      ref: { ...bounds, checksum: crc32c(object), kb, entries: builder.rows },
-    });
+    const { ref, object } = await builder.closeAs(this.#header);
+    this.#chunks.push({ ref, object });
   }
 }
 

@@ -15,9 +15,8 @@ import {
   readSymbols,
   readTable,
 } from "../chunk/decode.ts";
-import { PAIR_SIZE } from "../chunk/layout.ts";
+import { PAIR_SIZE, roundToKb } from "../chunk/layout.ts";
 import { type ChunkObject, openObject } from "../chunk/object.ts";
-import { roundToKb } from "../store/index/estimate-volume.ts";
 
 export interface OpenChunk extends ChunkObject {
   /** CRC-32C of the whole object. */

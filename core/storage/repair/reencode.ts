@@ -6,9 +6,8 @@ import { crc32c } from "../../lib/bytes/crc32c.ts";
 import type { Block } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { assert, BadRequest, Corrupt } from "../../model/errors.ts";
-import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Codecs, Encoding } from "../../ports/codecs.ts";
-import { encodeChunk } from "../chunk/builder.ts";
+import { ChunkBuilder } from "../chunk/builder.ts";
 import type { WrittenFormat } from "../chunk/layout.ts";
 import { rowsWithin } from "../chunk/merge.ts";
 import { encodeObject } from "../chunk/object.ts";
@@ -67,20 +66,16 @@ export async function reencode(
       `chunk of stream ${chunk.fingerprint.toString(16)} has structured metadata, which only schema v13 keeps`,
     );
   }
-  const encodedChunk = await encodeChunk(keptBlocks, {
+  const builder = new ChunkBuilder({
     format: target.format,
     encoding: target.encoding ?? encoding,
     codecs,
   });
-  const object = encodeObject({
-    ...chunk,
-    tenant: target.tenant,
-    ...computeBounds(keptBlocks),
-    chunk: encodedChunk,
-  });
+  for (const block of keptBlocks) builder.appendBlock(block);
+  const { object } = await builder.closeAs({ ...chunk, tenant: target.tenant });
   // Reading the new chunk validates it and yields its index entry.
   const ref = await computeChunkRef(await openChunk(object, codecs), codecs);
-  assert(ref.entries <= linesIn, `${ref.entries} lines were made of ${linesIn}`);
+  assert(ref.entries === linesIn, `${ref.entries} lines were made of ${linesIn}`);
   return { object, ref, linesIn, blockErrors };
 }
 
@@ -119,14 +114,4 @@ function sliceByTime(block: Block, from: bigint, to: bigint): Block {
       metadata: { ...metadata, pairStarts: metadata.pairStarts.subarray(first, end + 1) },
     }),
   };
-}
-
-function computeBounds(blocks: readonly Block[]): { fromMs: number; throughMs: number } {
-  let min = blocks[0]!.times[0]!;
-  let max = blocks[0]!.times[0]!;
-  for (const { times, rows } of blocks) {
-    if (times[0]! < min) min = times[0]!;
-    if (times[rows - 1]! > max) max = times[rows - 1]!;
-  }
-  return { fromMs: nsToMs(min), throughMs: nsToMsCeil(max) };
 }

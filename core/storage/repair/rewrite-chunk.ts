@@ -1,17 +1,10 @@
-/**
- * Finds the lines of a chunk that delete requests match, and builds a copy of the chunk without
- * them. Only one block of the chunk is decoded at a time.
- */
-import { crc32c } from "../../lib/bytes/crc32c.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
-import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import { ChunkBuilder } from "../chunk/builder.ts";
 import { type ChunkTable, readBlock, readSymbols, readTable } from "../chunk/decode.ts";
-import { type ChunkObject, encodeObject } from "../chunk/object.ts";
+import type { ChunkObject } from "../chunk/object.ts";
 import type { DeleteCounts, StreamDeletes } from "../deletes/filter.ts";
 import type { ChunkStore } from "../store/chunks/chunk-store.ts";
-import { roundToKb } from "../store/index/estimate-volume.ts";
 import type { ChunkLocation } from "../store/sink.ts";
 
 /**
@@ -65,43 +58,16 @@ export async function rewriteObject(
   const builder = startCopy(table, codecs);
   for (const meta of table.blocks) {
     const block = await readBlock(object.chunk, table, meta, symbols, codecs);
-    const rest = deletes.apply(block, counts);
-    for (let row = 0; row < rest.rows; row++) builder.append(rest, row);
-    if (rest.rows > 0) builder.cut();
+    builder.appendBlock(deletes.apply(block, counts));
   }
   if (builder.rows === 0) return { kind: "emptied", counts };
-  return { kind: "rewritten", counts, ...(await encodeCopy(object, builder)) };
+  const copy = await builder.closeAs(object);
+  return { kind: "rewritten", counts, ref: copy.ref, object: copy.object };
 }
 
 /** Returns a builder without size limits, so that a copy keeps the original's block boundaries. */
 export function startCopy({ format, encoding }: ChunkTable, codecs: Codecs): ChunkBuilder {
-  return new ChunkBuilder({
-    format: format >= 4 ? 4 : 3,
-    encoding,
-    blockSize: Number.POSITIVE_INFINITY,
-    targetSize: 0,
-    codecs,
-  });
-}
-
-/** Returns the object and index entry of the builder's lines, in the stream of `object`. */
-export async function encodeCopy(
-  object: ChunkObject,
-  builder: ChunkBuilder,
-): Promise<{ ref: ChunkRef; object: Uint8Array }> {
-  const chunk = await builder.close();
-  const { minTime, maxTime } = builder.bounds();
-  const fromMs = nsToMs(minTime);
-  const throughMs = nsToMsCeil(maxTime);
-  const bytes = encodeObject({ ...object, fromMs, throughMs, chunk });
-  const ref: ChunkRef = {
-    fromMs,
-    throughMs,
-    checksum: crc32c(bytes),
-    kb: roundToKb(builder.uncompressedSize),
-    entries: builder.rows,
-  };
-  return { ref, object: bytes };
+  return new ChunkBuilder({ format: format >= 4 ? 4 : 3, encoding, codecs });
 }
 
 /** Returns the candidates that match at least one line of the chunk. Throws Corrupt. */

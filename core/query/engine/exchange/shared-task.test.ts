@@ -2,18 +2,21 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { blockToRows, rowsToBlock } from "../../../../fixtures/chunk/rows.ts";
+import { utf8 } from "../../../lib/bytes/text.ts";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
-import { HeadBlock } from "../../../storage/chunk/head.ts";
-import { SymbolTable } from "../../../storage/chunk/symbol-table.ts";
 import { toSharedTask } from "./shared-task.ts";
 import type { FilterTask } from "./tasks.ts";
 
-test("a task carries a head block's rows but not its unused capacity", () => {
-  // A head block of format 4, with room for 300,000 bytes of text.
-  const head = new HeadBlock(4, new SymbolTable(), { textSize: 300_000, rows: 10 });
-  head.append(rowsToBlock([[5n, "one line"]]), 0);
+test("a task carries a block's rows but not its unused capacity", () => {
+  const content = {
+    ...rowsToBlock([[5n, "one line"]]),
+    text: new Uint8Array(300_000).subarray(0, 8),
+  };
+  content.text.set(utf8("one line"));
+  content.starts[0] = 0;
+  content.ends[0] = 8;
   const times = { minTime: 5n, maxTime: 5n };
-  const blocks = [{ ...times, rows: 1, bytes: head.size, content: head.block() }];
+  const blocks = [{ ...times, rows: 1, bytes: 8, content }];
   const span = { ...times, data: { kind: "held", blocks } } as const;
   const task: FilterTask = {
     kind: "filter",
@@ -21,13 +24,13 @@ test("a task carries a head block's rows but not its unused capacity", () => {
     log: parseLogQuery('{app="x"} |= "line"'),
     from: 0n,
     through: 9n,
-    lineBytes: head.size,
+    lineBytes: 8,
     streams: [{ stream: { labels: [["app", "x"]], fingerprint: 1n }, spans: [span] }],
   };
   const { data } = (toSharedTask(task) as FilterTask).streams[0]!.spans[0]!;
   assert.ok(data.kind === "held");
-  const { content } = data.blocks[0]!;
-  assert.ok("text" in content);
-  assert.deepEqual(blockToRows(content), [[5n, "one line"]]);
-  assert.ok(content.text.buffer.byteLength < 100);
+  const shared = data.blocks[0]!.content;
+  assert.ok("text" in shared);
+  assert.deepEqual(blockToRows(shared), [[5n, "one line"]]);
+  assert.ok(shared.text.buffer.byteLength < 100);
 });

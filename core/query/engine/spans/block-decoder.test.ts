@@ -7,12 +7,13 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { blockToRows, rowsToBlock, type TestRow } from "../../../../fixtures/chunk/rows.ts";
 import { portableSearch as search } from "../../../lib/bytes/search.ts";
+import { decodeSymbols } from "../../../lib/bytes/symbols.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { parseQuery } from "../../../logql/syntax/parse.ts";
 import { Corrupt } from "../../../model/errors.ts";
 import { ENCODINGS } from "../../../ports/codecs.ts";
+import { BlockWriter } from "../../../storage/chunk/block-writer.ts";
 import { decodeBlock } from "../../../storage/chunk/decode.ts";
-import { HeadBlock } from "../../../storage/chunk/head.ts";
 import type { WrittenFormat } from "../../../storage/chunk/layout.ts";
 import { SymbolTable } from "../../../storage/chunk/symbol-table.ts";
 import { planLogScan } from "../plan/physical.ts";
@@ -29,18 +30,26 @@ function createReader(needles: readonly LiteralSet[], format: WrittenFormat = 4)
   const { codecs } = new BlockDecoder({ codecs: portableCodecs, search }, needles);
   return async (rows: readonly TestRow[], missingBytes = 0) => {
     const symbols = new SymbolTable();
-    const head = new HeadBlock(format, symbols);
-    const input = rowsToBlock(rows);
+    const head = new BlockWriter(format, symbols);
+    const input = rowsToBlock(rows.toSorted(([a], [b]) => Number(a - b)));
     for (let row = 0; row < rows.length; row++) head.append(input, row);
     const payload = head.payload();
     const meta = { rows: head.rows, uncompressedSize: head.size };
-    const options = { format, encoding: ENCODINGS.none, symbols: symbols.list, codecs };
+    const options = {
+      format,
+      encoding: ENCODINGS.none,
+      symbols: decodeSymbols(symbols.encode(), symbols.count),
+      codecs,
+    };
     const block = await decodeBlock(
       payload.subarray(0, payload.length - missingBytes),
       meta,
       options,
     );
-    return { original: blockToRows(head.block()), decoded: blockToRows(block) };
+    return {
+      original: blockToRows(format === 4 ? input : { ...input, metadata: undefined! }),
+      decoded: blockToRows(block),
+    };
   };
 }
 

@@ -1,6 +1,7 @@
 /** Test helpers that build chunks and index segments in memory. */
 
 import { crc32c } from "../../../lib/bytes/crc32c.ts";
+import { decodeSymbols } from "../../../lib/bytes/symbols.ts";
 import { utf8 } from "../../../lib/bytes/text.ts";
 import { ByteWriter } from "../../../lib/bytes/writer.ts";
 import { MemoryCache } from "../../../lib/cache/cache.ts";
@@ -65,7 +66,10 @@ export function makeChunk(entries: readonly TestEntry[], blockRows = 50): Segmen
   const chunk = writeChunk({
     format: 4,
     encoding: ENCODINGS.none,
-    symbols: { count: symbols.list.length, compressed: symbols.encode() },
+    symbols: {
+      count: decodeSymbols(symbols.encode(), symbols.count).length,
+      compressed: symbols.encode(),
+    },
     blocks,
   });
   const ref = {

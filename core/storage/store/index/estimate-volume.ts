@@ -26,11 +26,6 @@ export function estimateVolume(
   return { chunks: chunks.length, entries, bytes: 1024 * kb };
 }
 
-/** Rounds a byte count to the nearest KiB, as the index stores it. */
-export function roundToKb(bytes: number): number {
-  return Math.round(bytes / 1024);
-}
-
 /** Returns the fraction of a chunk's time range that lies between `from` and `through`. */
 export function overlapFraction(ref: Window, from: number, through: number): number {
   const span = ref.throughMs - ref.fromMs;
