@@ -33,6 +33,7 @@ import { encodeObject } from "../../core/storage/chunk/object.ts";
 import { MARKS_PREFIX } from "../../core/storage/compactor/keys.ts";
 import { BucketDeleteRequests } from "../../core/storage/deletes/bucket-request-store.ts";
 import { openIndexFile } from "../../core/storage/store/index/stored-index.ts";
+import { IndexReader } from "../../core/storage/tsdb/reader.ts";
 import { withTenant } from "../../core/storage/tsdb/table.ts";
 import { IndexWriter } from "../../core/storage/tsdb/writer.ts";
 import { expectOk, requestApi, runQuery } from "../harness/api.ts";
@@ -283,9 +284,10 @@ async function writeDay(): Promise<void> {
       }
       writer.add(withTenant(labels, tenant), stream.fingerprint, [ref]);
     }
-    if (writer.seriesCount === 0) continue;
+    const index = writer.finish();
+    if (IndexReader.open(index).seriesCount() === 0) continue;
     const name = `${(startMs + file * FILE_MS) / 1000}-ingester-0.tsdb.gz`;
-    await objects.put(`${table}/${name}`, await codecs.compress(ENCODINGS.gzip, writer.finish()));
+    await objects.put(`${table}/${name}`, await codecs.compress(ENCODINGS.gzip, index));
   }
 }
 

@@ -7,19 +7,14 @@
  */
 
 import { growArray } from "../../lib/bytes/copy.ts";
-import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { release } from "../../lib/bytes/release.ts";
 import { compareText, fromUtf8 } from "../../lib/bytes/text.ts";
-import { ByteWriter } from "../../lib/bytes/writer.ts";
-import { Scratch } from "../../lib/spill/scratch.ts";
+import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
+import type { Label } from "../../model/labels.ts";
 import type { SchemaVersion } from "../../model/schema.ts";
-import { ChunkColumns } from "../tsdb/chunk-columns.ts";
-import { writeChunkColumns } from "../tsdb/chunk-list.ts";
-import { SeriesSorter } from "../tsdb/series-sorter.ts";
-import type { RawSeries } from "../tsdb/series-walk.ts";
 import { TENANT_LABEL } from "../tsdb/table.ts";
-import { writeIndex } from "../tsdb/write-merged.ts";
+import { IndexWriter } from "../tsdb/writer.ts";
 import { type BoltEntry, readBoltFile } from "./read-file.ts";
 import type { ByteSource } from "./scan-pages.ts";
 import { SeriesInterner } from "./series-interner.ts";
@@ -41,7 +36,7 @@ export interface ConvertedIndex {
 export async function readBoltIndex(source: ByteSource, tenant?: string): Promise<ConvertedIndex> {
   const converter = new BoltIndexConverter();
   await readBoltFile(source, (bucket, entry) => converter.add(bucket, entry));
-  return { bytes: await converter.write(tenant), schema: converter.schema };
+  return { bytes: converter.write(tenant), schema: converter.schema };
 }
 
 /** Entry kinds. The kind is stored as an ASCII digit before the final zero byte of the key. */
@@ -78,9 +73,6 @@ class BoltIndexConverter {
    * checksum.
    */
   readonly #chunks = new RowTable(6, Float64Array);
-  readonly #columns = new ChunkColumns();
-  /** Scratch space for the labels of the series being written. */
-  #pairs = new Uint32Array(64);
   /**
    * These detect whether an entry repeats the row key, label value or tenant of the previous entry.
    * If so, the parsed form in the fields below is reused.
@@ -184,95 +176,45 @@ class BoltIndexConverter {
     return number;
   }
 
-  async write(onlyTenant: string | undefined): Promise<Uint8Array> {
-    const tenantLabelId = onlyTenant === undefined ? this.#internText(TENANT_LABEL) : undefined;
-    // The result must fit in memory, so the sorted runs may stay there too.
-    const scratch = new Scratch({ bufferBytes: SORT_RUN_BYTES });
-    const sorter = new SeriesSorter(scratch);
+  write(onlyTenant: string | undefined): Uint8Array {
+    const writer = new IndexWriter({ version: 2 });
     const { count } = this.#series;
     const getLabelRows = this.#labels.groupByFirstColumn(count);
     const getChunkRows = this.#chunks.groupByFirstColumn(count);
-    const list = new ByteWriter();
     for (let series = 0; series < count; series++) {
       const tenant = this.#tenants[this.#series.getTenant(series)]!;
       const rows = getChunkRows(series);
       if (rows.length === 0 || (onlyTenant !== undefined && tenant !== onlyTenant)) continue;
-      const labelRows = getLabelRows(series);
-      if (labelRows.length === 0)
-        throw new Corrupt(`a stream of ${tenant} has chunks and no labels`);
-      const tenantLabel =
-        tenantLabelId === undefined
-          ? undefined
-          : ([tenantLabelId, this.#internText(tenant)] as const);
-      const pairs = this.#buildLabelPairs(labelRows, tenantLabel);
-      for (const [index, text] of pairs.entries()) pairs[index] = sorter.intern(this.#texts[text]!);
-      sorter.add(0, this.#buildRawSeries(rows, pairs, list));
+      // The index lists each label once per day.
+      const values = new Map(Array.from(getLabelRows(series), (row) => this.#readLabel(row)));
+      if (values.size === 0) throw new Corrupt(`a stream of ${tenant} has chunks and no labels`);
+      if (onlyTenant === undefined && !values.has(TENANT_LABEL)) values.set(TENANT_LABEL, tenant);
+      const labels = [...values].sort(([a], [b]) => compareText(a, b));
+      const high = BigInt(this.#chunks.cell(rows[0]!, CHUNK_COLUMN.fingerprintHigh));
+      const low = BigInt(this.#chunks.cell(rows[0]!, CHUNK_COLUMN.fingerprintLow));
+      const chunks = Array.from(rows, (row) => this.#readChunk(row));
+      writer.add(labels, (high << 32n) | low, chunks);
     }
     this.#labels.free();
     this.#chunks.free();
-    const { file } = await writeIndex(await sorter.finish(), 0, { version: 2, scratch });
-    return file.tail.take();
+    return writer.finish();
   }
 
-  /**
-   * Returns a series' labels as alternating interned names and values, sorted by name. Repeats are
-   * dropped, since the index lists each label once per day.
-   */
-  #buildLabelPairs(rows: Uint32Array, tenant: readonly [number, number] | undefined): Uint32Array {
-    if (2 * rows.length + 2 > this.#pairs.length) this.#pairs = new Uint32Array(4 * rows.length);
-    const pairs = this.#pairs;
-    let size = 0;
-    const insertSorted = (name: number, value: number) => {
-      let position = size;
-      while (
-        position > 0 &&
-        compareText(this.#texts[pairs[position - 2]!]!, this.#texts[name]!) > 0
-      )
-        position -= 2;
-      if (position > 0 && pairs[position - 2] === name) return;
-      pairs.copyWithin(position + 2, position, size);
-      pairs[position] = name;
-      pairs[position + 1] = value;
-      size += 2;
-    };
-    for (const row of rows)
-      insertSorted(
-        this.#labels.cell(row, LABEL_COLUMN.name),
-        this.#labels.cell(row, LABEL_COLUMN.value),
-      );
-    if (tenant !== undefined) insertSorted(...tenant);
-    return pairs.subarray(0, size);
+  #readLabel(row: number): Label {
+    const name = this.#labels.cell(row, LABEL_COLUMN.name);
+    return [this.#texts[name]!, this.#texts[this.#labels.cell(row, LABEL_COLUMN.value)]!];
   }
 
-  /** Builds the form of a series that the TSDB merger takes. */
-  #buildRawSeries(
-    rows: Uint32Array,
-    pairs: Uint32Array,
-    list: ByteWriter,
-  ): Omit<RawSeries, "reference"> {
-    const columns = this.#columns;
-    columns.clear();
-    const cells = this.#chunks;
-    for (const row of rows) {
-      const fromMs = cells.cell(row, CHUNK_COLUMN.fromMs);
-      const throughMs = cells.cell(row, CHUNK_COLUMN.throughMs);
-      // The zeros are the size and the entry count, which BoltDB does not record.
-      columns.add(fromMs, throughMs, cells.cell(row, CHUNK_COLUMN.checksum), 0, 0);
-    }
-    list.reset();
-    writeChunkColumns(list, columns);
+  #readChunk(row: number): ChunkRef {
     return {
-      fingerprintHigh: this.#chunks.cell(rows[0]!, CHUNK_COLUMN.fingerprintHigh),
-      fingerprintLow: this.#chunks.cell(rows[0]!, CHUNK_COLUMN.fingerprintLow),
-      labelSymbols: pairs,
-      labelCount: pairs.length / 2,
-      chunkCount: columns.count,
-      chunks: new ByteCursor(list.view()),
+      fromMs: this.#chunks.cell(row, CHUNK_COLUMN.fromMs),
+      throughMs: this.#chunks.cell(row, CHUNK_COLUMN.throughMs),
+      checksum: this.#chunks.cell(row, CHUNK_COLUMN.checksum),
+      kb: 0,
+      entries: 0,
     };
   }
 }
-
-const SORT_RUN_BYTES = 8 << 20;
 
 /**
  * Parses the chunk key of an index entry: `<fingerprint>:<from>:<through>:<checksum>` in hex, with

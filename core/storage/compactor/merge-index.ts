@@ -2,7 +2,9 @@
  * Merges index files into one for each tenant, in bounded memory. An added file is no longer
  * needed, and series in several files keep the chunks of all.
  */
+
 import { Pacer } from "../../lib/concurrency/pacer.ts";
+import { runStepsPaced } from "../../lib/concurrency/steps.ts";
 import type { ReadableBytes } from "../../lib/spill/byte-window.ts";
 import type { Scratch } from "../../lib/spill/scratch.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -10,7 +12,7 @@ import { getOrInsert } from "../../model/maps.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { IndexVersion } from "../tsdb/layout.ts";
-import { type Pause, SeriesSorter, type SortedSeries } from "../tsdb/series-sorter.ts";
+import { SeriesSorter, type SortedSeries } from "../tsdb/series-sorter.ts";
 import { type RawSeries, walkFile } from "../tsdb/series-walk.ts";
 import type { SymbolTable } from "../tsdb/symbols.ts";
 import { TENANT_LABEL } from "../tsdb/table.ts";
@@ -29,7 +31,7 @@ const ITEMS_PER_PAUSE = 256;
 
 export class IndexMerge {
   readonly #scratch: Scratch;
-  readonly #pause: Pause;
+  readonly #pacer: Pacer;
   readonly #sorter: SeriesSorter;
   readonly #groups = new Map<Tenant, number>();
   readonly #invalidTenants = new Set<string>();
@@ -38,9 +40,8 @@ export class IndexMerge {
   #lastWrite: Promise<unknown> = Promise.resolve();
 
   constructor(scratch: Scratch, deps: { readonly clock: Clock; readonly signal?: AbortSignal }) {
-    const pacer = new Pacer(deps.clock, deps.signal, "background");
+    this.#pacer = new Pacer(deps.clock, deps.signal, "background");
     this.#scratch = scratch;
-    this.#pause = () => pacer.step();
     this.#sorter = new SeriesSorter(scratch);
   }
 
@@ -90,10 +91,10 @@ export class IndexMerge {
    */
   write(tenant: Tenant | undefined, version: 2 | 3): Promise<WrittenIndex> {
     const group = tenant === undefined ? INVALID_TENANTS : this.#getGroup(tenant);
-    const options = { version, scratch: this.#scratch, pause: this.#pause };
+    const options = { version, scratch: this.#scratch };
     const written = this.#lastWrite.then(async () => {
-      this.#sorted ??= await this.#sorter.finish(this.#pause);
-      return await writeIndex(this.#sorted, group, options);
+      this.#sorted ??= await runStepsPaced(this.#sorter.finish(), this.#pacer);
+      return await runStepsPaced(writeIndex(this.#sorted, group, options), this.#pacer);
     });
     this.#lastWrite = written;
     return written;
@@ -120,12 +121,12 @@ export class IndexMerge {
     const ids = new Uint32Array(symbols.count);
     for (let index = 0; index < ids.length; index++) {
       ids[index] = this.#sorter.intern(symbols.textAt(index));
-      if (index % ITEMS_PER_PAUSE === 0) await this.#pause();
+      if (index % ITEMS_PER_PAUSE === 0) await this.#pacer.step();
     }
     const added = { version, series: 0, chunks: 0 };
     for (const series of allSeries) {
       added.chunks += series.chunkCount;
-      if (++added.series % ITEMS_PER_PAUSE === 0) await this.#pause();
+      if (++added.series % ITEMS_PER_PAUSE === 0) await this.#pacer.step();
       const group = chooseGroup(series, symbols);
       if (group === undefined) continue;
       const { labelSymbols, labelCount } = series;

@@ -142,10 +142,10 @@ class Rebuild {
       schemaTable === undefined ? inferIndexVersion(entries) : getIndexVersion(schemaTable.period);
     const writer = new IndexWriter({ version });
     for (const { labels, fingerprint, ref } of entries) writer.add(labels, fingerprint, [ref]);
-    const series = writer.seriesCount;
     const bytes = writer.finish();
     // Opening the new file validates it and yields the bounds for its name.
     const reader = IndexReader.open(bytes);
+    const series = reader.seriesCount();
     let seconds = Math.floor(clock.nowMs() / 1000);
     const currentName = () =>
       isBolt(schemaTable?.period) ? boltCompactedName(seconds) : compactedFileName(seconds, reader);

@@ -10,6 +10,7 @@ import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { compareText, fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
+import type { Steps } from "../../lib/concurrency/steps.ts";
 import { ByteWindow } from "../../lib/spill/byte-window.ts";
 import { ExternalSort, type SortFormat } from "../../lib/spill/external-sort.ts";
 import type { Scratch } from "../../lib/spill/scratch.ts";
@@ -18,9 +19,6 @@ import { ChunkColumns } from "./chunk-columns.ts";
 import { readChunkColumns } from "./chunk-list.ts";
 import type { RawSeries } from "./series-walk.ts";
 import { SURROGATES } from "./strings.ts";
-
-/** Called between units of work. The work waits for the result. */
-export type Pause = () => Promise<void> | undefined;
 
 export interface MergedSeries {
   readonly fingerprintHigh: number;
@@ -97,7 +95,7 @@ export class SeriesSorter {
   }
 
   /** Nothing can be added afterwards. */
-  async finish(pause?: Pause): Promise<SortedSeries> {
+  *finish(): Steps<SortedSeries> {
     this.#clearDictionary();
     this.#memory.resize(BYTES_PER_ID * this.#idCount);
     const texts = this.#scratch.createBuffer();
@@ -110,7 +108,7 @@ export class SeriesSorter {
         texts.tail.string(text);
         texts.commit();
         offsets[++count] = texts.length;
-        if (count % SYMBOLS_PER_PAUSE === 0) await pause?.();
+        if (count % SYMBOLS_PER_PAUSE === 0) yield;
       }
       previous = text;
       ranks[id] = count - 1;

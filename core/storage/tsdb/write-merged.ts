@@ -1,14 +1,16 @@
 /**
  * Writes one group of sorted series as a TSDB index file, in bounded memory. The bytes are those of
- * IndexWriter for the same content. See FORMAT.md.
+ * Loki's writer for the same content. See FORMAT.md.
  *
  * The symbol table comes first in the file, but depends on all series. They are therefore staged in
  * a buffer, as is every section that must be preceded by its size.
  */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
+import type { Steps } from "../../lib/concurrency/steps.ts";
 import { ByteWindow } from "../../lib/spill/byte-window.ts";
 import type { Scratch, ScratchBuffer } from "../../lib/spill/scratch.ts";
+import type { ChunkColumns } from "./chunk-columns.ts";
 import { ChunkListWriter } from "./chunk-list.ts";
 import {
   FINGERPRINT_STEP,
@@ -20,8 +22,7 @@ import {
 } from "./layout.ts";
 import { PostingsSorter } from "./postings-sorter.ts";
 import { pad, writeSection } from "./section.ts";
-import type { Pause, SortedSeries } from "./series-sorter.ts";
-import { type ChunkBounds, extendBounds, writeSeriesBody } from "./series-writer.ts";
+import type { SortedSeries } from "./series-sorter.ts";
 import { writeToc } from "./toc.ts";
 
 export interface WrittenIndex {
@@ -34,7 +35,6 @@ export interface WrittenIndex {
 export interface WriteOptions {
   readonly version: 2 | 3;
   readonly scratch: Scratch;
-  readonly pause?: Pause;
 }
 
 const ITEMS_PER_PAUSE = 256;
@@ -43,7 +43,7 @@ export function writeIndex(
   sorted: SortedSeries,
   group: number,
   options: WriteOptions,
-): Promise<WrittenIndex> {
+): Steps<WrittenIndex> {
   return new MergedIndexWriter(sorted, options).write(group);
 }
 
@@ -62,7 +62,8 @@ class MergedIndexWriter {
   readonly #options: WriteOptions;
   readonly #file: ScratchBuffer;
   readonly #postings: PostingsSorter;
-  readonly #bounds: ChunkBounds = { fromMs: 0, throughMs: 0 };
+  /** The time range of all chunks. As in Loki, 0 means unset. */
+  readonly #bounds = { fromMs: 0, throughMs: 0 };
   readonly #fingerprints = new ByteWriter();
   /** The list of all series. */
   readonly #refs: ScratchBuffer;
@@ -79,27 +80,27 @@ class MergedIndexWriter {
     this.#postings = new PostingsSorter(options.scratch);
   }
 
-  async write(group: number): Promise<WrittenIndex> {
+  *write(group: number): Steps<WrittenIndex> {
     const file = this.#file;
-    const staged = await this.#stageSeries(group);
+    const staged = yield* this.#stageSeries(group);
     file.tail.u32(MAGIC);
     file.tail.u8(this.#options.version);
     const symbols = file.length;
-    await this.#writeSymbols();
+    yield* this.#writeSymbols();
     const series = file.length;
-    await this.#writeSeries(staged);
+    yield* this.#writeSeries(staged);
     const labelIndices = file.length;
-    const stagedPostings = await this.#writeLabelIndices();
+    const stagedPostings = yield* this.#writeLabelIndices();
     const postings = file.length;
     pad(file.tail, LIST_ALIGN);
     const allOffset = file.length;
-    await this.#copySection(this.#seriesCount, this.#refs);
+    yield* this.#copySection(this.#seriesCount, this.#refs);
     const listsOffset = file.length;
-    await this.#copy(stagedPostings.lists);
+    yield* this.#copy(stagedPostings.lists);
     const labelIndicesTable = file.length;
     this.#writeLabelIndicesTable(stagedPostings);
     const postingsTable = file.length;
-    await this.#writePostingsTable(stagedPostings, allOffset, listsOffset);
+    yield* this.#writePostingsTable(stagedPostings, allOffset, listsOffset);
     const fingerprintOffsets = file.length;
     writeSection(file.tail, () => {
       file.tail.u32(Math.ceil(this.#seriesCount / FINGERPRINT_STEP));
@@ -113,8 +114,8 @@ class MergedIndexWriter {
   }
 
   /** Stages series as in the file, but with ranks for symbols. Then it numbers those symbols. */
-  async #stageSeries(group: number): Promise<ScratchBuffer> {
-    const { scratch, version, pause } = this.#options;
+  *#stageSeries(group: number): Steps<ScratchBuffer> {
+    const { scratch, version } = this.#options;
     const { symbolNumbers } = this.#sorted;
     const staged = scratch.createBuffer();
     const chunkLists = new ChunkListWriter(version);
@@ -131,11 +132,11 @@ class MergedIndexWriter {
         body.uvarint(rank);
       }
       chunkLists.write(body, chunks);
-      extendBounds(this.#bounds, chunks);
+      this.#extendBounds(chunks);
       staged.tail.uvarint(body.size);
       staged.append(body.view());
       this.#chunkCount += chunks.count;
-      if (++this.#seriesCount % ITEMS_PER_PAUSE === 0) await pause?.();
+      if (++this.#seriesCount % ITEMS_PER_PAUSE === 0) yield;
     }
     this.#ranks = new Uint32Array(usedRanks).sort();
     for (let symbol = 0; symbol < this.#ranks.length; symbol++)
@@ -143,17 +144,27 @@ class MergedIndexWriter {
     return staged;
   }
 
-  async #writeSymbols(): Promise<void> {
+  #extendBounds({ fromMs, throughMs, count }: ChunkColumns): void {
+    const bounds = this.#bounds;
+    for (let index = 0; index < count; index++) {
+      const from = fromMs[index]!;
+      const through = throughMs[index]!;
+      if (bounds.fromMs === 0 || from < bounds.fromMs) bounds.fromMs = from;
+      if (bounds.throughMs === 0 || through > bounds.throughMs) bounds.throughMs = through;
+    }
+  }
+
+  *#writeSymbols(): Steps {
     const texts = this.#options.scratch.createBuffer();
     for (let symbol = 0; symbol < this.#ranks.length; symbol++) {
       this.#writeSymbol(texts.tail, symbol);
       texts.commit();
-      if (symbol % ITEMS_PER_PAUSE === 0) await this.#options.pause?.();
+      if (symbol % ITEMS_PER_PAUSE === 0) yield;
     }
-    await this.#copySection(this.#ranks.length, texts);
+    yield* this.#copySection(this.#ranks.length, texts);
   }
 
-  async #writeSeries(staged: ScratchBuffer): Promise<void> {
+  *#writeSeries(staged: ScratchBuffer): Steps {
     const file = this.#file;
     const { symbolNumbers } = this.#sorted;
     const window = new ByteWindow(staged.contents);
@@ -182,18 +193,20 @@ class MergedIndexWriter {
       }
       body.slice(cursor.bytes, cursor.offset, end);
       cursor.offset = end;
-      writeSeriesBody(file.tail, body.view());
+      file.tail.uvarint(body.size);
+      file.tail.append(body);
+      file.tail.u32(crc32c(body.view()));
       file.commit();
       this.#refs.tail.u32(reference);
       this.#refs.commit();
-      if (ordinal % ITEMS_PER_PAUSE === 0) await this.#options.pause?.();
+      if (ordinal % ITEMS_PER_PAUSE === 0) yield;
     }
     staged.close();
   }
 
   /** Writes the values of each label name, and stages the postings lists that follow them. */
-  async #writeLabelIndices(): Promise<StagedPostings> {
-    const { scratch, pause } = this.#options;
+  *#writeLabelIndices(): Steps<StagedPostings> {
+    const { scratch } = this.#options;
     const file = this.#file;
     const lists = scratch.createBuffer();
     const pairs = scratch.createBuffer();
@@ -227,7 +240,7 @@ class MergedIndexWriter {
         for (const reference of refs) out.u32(reference);
       });
       lists.commit();
-      if (++pairCount % ITEMS_PER_PAUSE === 0) await pause?.();
+      if (++pairCount % ITEMS_PER_PAUSE === 0) yield;
     }
     if (names.length > 0) endName();
     return { lists, pairs, pairCount, names };
@@ -245,11 +258,11 @@ class MergedIndexWriter {
     });
   }
 
-  async #writePostingsTable(
+  *#writePostingsTable(
     { pairs, pairCount }: StagedPostings,
     allOffset: number,
     listsOffset: number,
-  ): Promise<void> {
+  ): Steps {
     const entries = this.#options.scratch.createBuffer();
     // The first entry has an empty name and value, and points to the list of all series.
     entries.tail.uvarint(POSTINGS_KEYS);
@@ -270,10 +283,10 @@ class MergedIndexWriter {
       this.#writeSymbol(entries.tail, readNumber());
       entries.tail.uvarint(listsOffset + readNumber());
       entries.commit();
-      if (pair % ITEMS_PER_PAUSE === 0) await this.#options.pause?.();
+      if (pair % ITEMS_PER_PAUSE === 0) yield;
     }
     pairs.close();
-    await this.#copySection(pairCount + 1, entries);
+    yield* this.#copySection(pairCount + 1, entries);
   }
 
   #writeSymbol(out: ByteWriter, symbol: number): void {
@@ -281,20 +294,20 @@ class MergedIndexWriter {
   }
 
   /** Writes a section whose payload is a count and the staged items. */
-  async #copySection(count: number, items: ScratchBuffer): Promise<void> {
+  *#copySection(count: number, items: ScratchBuffer): Steps {
     const out = this.#file.tail;
     out.u32(4 + items.length);
     out.u32(count);
-    const checksum = await this.#copy(items, crc32c(out.view(out.size - 4)));
+    const checksum = yield* this.#copy(items, crc32c(out.view(out.size - 4)));
     this.#file.tail.u32(checksum);
   }
 
   /** Moves staged bytes to the file. Returns `checksum`, continued over them. */
-  async #copy(staged: ScratchBuffer, checksum = 0): Promise<number> {
+  *#copy(staged: ScratchBuffer, checksum = 0): Steps<number> {
     for (const piece of new ByteWindow(staged.contents).pieces()) {
       checksum = crc32c(piece, 0, piece.length, checksum);
       this.#file.append(piece);
-      await this.#options.pause?.();
+      yield;
     }
     staged.close();
     return checksum;
