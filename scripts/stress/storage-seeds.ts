@@ -53,6 +53,7 @@ async function runSeeds(): Promise<boolean> {
   const unused = listUnusedFeatures(totals, count, [
     "overlapsByCommand",
     "overlapsByServer",
+    "packedAtOnce",
     "diskCacheHits",
     "summarySearches",
     "fullDisks",

@@ -25,6 +25,7 @@ import { listSchemaTables } from "./compact-table.ts";
 import type { TableFailure } from "./failure.ts";
 import type { IndexDeps } from "./index-io.ts";
 import { fetchIndex, listTable } from "./index-io.ts";
+import type { Lease } from "./lease.ts";
 import { isStoreFull, SpareSpace } from "./spare-space.ts";
 import { withScratch } from "./task-memory.ts";
 
@@ -49,6 +50,8 @@ export interface ChunkJobOptions extends IndexDeps {
    * the table's index files at that time.
    */
   readonly finishedTables?: Map<string, string>;
+  /** Set while compactors share the work. Returns undefined if the table is not to be touched. */
+  readonly leaseTable?: ((table: Table) => Promise<Lease | undefined>) | undefined;
 }
 
 /** A tenant's only index file in a table. */
@@ -159,6 +162,11 @@ async function visitTable(
     // A tenant with several files has not been compacted yet.
     if (files.length !== 1 || isFinished(tenant) || clock.ticksMs() >= untilMs) continue;
     if (options.hasUnfinishedDelete?.(tenant)) continue;
+    // Another compactor may have changed the table, so it is listed again under the lease.
+    if (options.leaseTable !== undefined)
+      return await withTableLease(table, options, (leased) =>
+        visitTable(table, recordKey, job, leased),
+      );
     const key = files[0]!;
     const space = await SpareSpace.measure(options.measureDisk, "chunks");
     isOutOfSpace = space.isExhausted;
@@ -182,6 +190,20 @@ async function visitTable(
   if (isChanged) await objects.put(recordKey, encodeRecord(record));
   if ([...tenantFiles.keys()].every(isFinished)) options.finishedTables?.set(recordKey, signature);
   return isOutOfSpace ? "no-space" : undefined;
+}
+
+async function withTableLease<T>(
+  table: Table,
+  { leaseTable, ...options }: ChunkJobOptions,
+  work: (options: ChunkJobOptions) => Promise<T>,
+): Promise<T | undefined> {
+  const lease = await leaseTable!(table);
+  if (lease === undefined) return undefined;
+  const objects = lease.guard(options.objects);
+  const chunks = options.chunks.withStore(objects);
+  return await work({ ...options, store: lease.guard(options.store), objects, chunks }).finally(
+    () => lease.release(),
+  );
 }
 
 /** For each tenant, the completed index file and the job's notes. */

@@ -28,10 +28,17 @@ export interface Term {
   /** Creation and expiry times in Unix milliseconds. `endMs` is 0 for a released lease. */
   readonly atMs: number;
   readonly endMs: number;
+  /** Set while other compactors may lease parts of the work. They should finish by then. */
+  readonly sharedUntilMs?: number | undefined;
 }
 
-export interface LeaseDeps {
+/** Identifies a sequence of terms: that of the whole store, or of one part of the work. */
+interface TermFolder {
   readonly store: ObjectStore;
+  readonly part?: number;
+}
+
+export interface LeaseDeps extends TermFolder {
   readonly clock: Clock;
   /** Identifies this process to other contenders. */
   readonly holder: string;
@@ -46,34 +53,36 @@ export interface LeaseDeps {
   readonly signal?: AbortSignal | undefined;
 }
 
-type TermTime = Pick<Term, "atMs" | "endMs">;
+type TermTime = Pick<Term, "atMs" | "endMs" | "sharedUntilMs">;
 
 /**
  * Tries to write the term with this number. Returns false if another process owns the number or a
  * higher term exists.
  */
 export async function createTerm(
-  { store, holder }: LeaseDeps,
+  deps: LeaseDeps,
   number: number,
-  { atMs, endMs }: TermTime,
+  time: TermTime,
 ): Promise<boolean> {
-  const bytes = encodeVersionedJson({ holder, atMs, endMs });
-  const isCreated = await store.put(termKey(number), bytes, { ifAbsent: true });
+  const { store, holder } = deps;
+  const bytes = encodeVersionedJson({ holder, ...time });
+  const isCreated = await store.put(termKey(deps, number), bytes, { ifAbsent: true });
   if (!isCreated) {
     // The put may have succeeded even though its response was lost.
-    const existing = await readTerm(store, number).catch(() => undefined);
-    if (existing?.holder !== holder || existing.endMs !== endMs) return false;
+    const existing = await readTerm(deps, number).catch(() => undefined);
+    if (existing?.holder !== holder || existing.endMs !== time.endMs) return false;
   }
-  return (await listAndProbeTerms(store)).at(-1) === number;
+  return (await listAndProbeTerms(deps)).at(-1) === number;
 }
 
 /**
  * Returns all term numbers. A stale listing may omit the newest, so the keys after the last listed
  * one are probed too.
  */
-export async function listAndProbeTerms(store: ObjectStore): Promise<number[]> {
-  const terms = await listTerms(store);
-  for (let next = (terms.at(-1) ?? 0) + 1; await store.get(termKey(next)); next++) terms.push(next);
+export async function listAndProbeTerms(folder: TermFolder): Promise<number[]> {
+  const terms = await listTerms(folder);
+  for (let next = (terms.at(-1) ?? 0) + 1; await folder.store.get(termKey(folder, next)); next++)
+    terms.push(next);
   return terms;
 }
 
@@ -81,10 +90,11 @@ export async function listAndProbeTerms(store: ObjectStore): Promise<number[]> {
  * Returns the listed term numbers. The last one must never be deleted, because probing for newer
  * terms starts there.
  */
-async function listTerms(store: ObjectStore): Promise<number[]> {
+async function listTerms(folder: TermFolder): Promise<number[]> {
+  const prefix = termPrefix(folder);
   const terms: number[] = [];
-  for await (const { key } of store.list(LEASE_PREFIX)) {
-    const digits = /^\d{12}$/.exec(key.slice(LEASE_PREFIX.length));
+  for await (const { key } of folder.store.list(prefix)) {
+    const digits = /^\d{12}$/.exec(key.slice(prefix.length));
     if (digits !== null) terms.push(Number(digits[0]));
   }
   return terms;
@@ -95,21 +105,21 @@ async function listTerms(store: ObjectStore): Promise<number[]> {
  * such a number then finds the higher term.
  */
 export async function listObsoleteTerms(store: ObjectStore): Promise<string[]> {
-  return (await listTerms(store)).slice(0, -1).map(termKey);
+  return (await listTerms({ store })).slice(0, -1).map((term) => termKey({ store }, term));
 }
 
 /**
  * Reads the current term. An unreadable term counts as held until a timeout after it was written.
  */
 export async function readCurrentTerm(deps: LeaseDeps, number: number): Promise<Term | undefined> {
-  const { store, clock, logger = NOOP_LOGGER, unreadableTermMs = UNREADABLE_TERM_MS } = deps;
+  const { clock, logger = NOOP_LOGGER, unreadableTermMs = UNREADABLE_TERM_MS } = deps;
   try {
-    return await readTerm(store, number);
+    return await readTerm(deps, number);
   } catch (error) {
     if (!(error instanceof Corrupt)) throw error;
-    const key = termKey(number);
+    const key = termKey(deps, number);
     // Using the store's modification time makes all processes agree.
-    const atMs = await findModifiedMs(store, number);
+    const atMs = await findModifiedMs(deps, number);
     if (atMs === undefined)
       throw new Unavailable(`the store does not report when ${key} was written`);
     const endMs = atMs + unreadableTermMs;
@@ -125,17 +135,17 @@ export async function readCurrentTerm(deps: LeaseDeps, number: number): Promise<
 
 /** Returns when a term was written, by the store's clock. */
 export async function findModifiedMs(
-  store: ObjectStore,
+  folder: TermFolder,
   number: number,
 ): Promise<number | undefined> {
-  const key = termKey(number);
-  for await (const info of store.list(key)) if (info.key === key) return info.modifiedMs;
+  const key = termKey(folder, number);
+  for await (const info of folder.store.list(key)) if (info.key === key) return info.modifiedMs;
   return undefined;
 }
 
 /** Returns undefined if the term does not exist. Throws Corrupt. */
-export async function readTerm(store: ObjectStore, number: number): Promise<Term | undefined> {
-  const bytes = await store.get(termKey(number));
+export async function readTerm(folder: TermFolder, number: number): Promise<Term | undefined> {
+  const bytes = await folder.store.get(termKey(folder, number));
   if (bytes === undefined) return undefined;
   const fields = decodeVersionedJson(bytes);
   const atMs = readIntegerField(fields, "atMs");
@@ -145,14 +155,20 @@ export async function readTerm(store: ObjectStore, number: number): Promise<Term
   // No valid term is this long. Without a checksum, a flipped digit could lock the bucket for
   // years.
   if (endMs > atMs + 2 * TERM_MS) throw new Corrupt(`it lasts from ${atMs} to ${endMs}`);
-  return { number, holder, atMs, endMs };
+  const sharedUntilMs =
+    "sharedUntilMs" in fields ? readIntegerField(fields, "sharedUntilMs") : undefined;
+  return { number, holder, atMs, endMs, sharedUntilMs };
 }
 
-export async function deleteTermsBefore(store: ObjectStore, number: number): Promise<void> {
-  for (const term of (await listTerms(store)).slice(0, -1))
-    if (term < number) await store.delete(termKey(term));
+export async function deleteTermsBefore(folder: TermFolder, number: number): Promise<void> {
+  for (const term of (await listTerms(folder)).slice(0, -1))
+    if (term < number) await folder.store.delete(termKey(folder, term));
 }
 
-function termKey(number: number): string {
-  return `${LEASE_PREFIX}${number.toString().padStart(12, "0")}`;
+function termKey(folder: TermFolder, number: number): string {
+  return `${termPrefix(folder)}${number.toString().padStart(12, "0")}`;
+}
+
+function termPrefix({ part }: TermFolder): string {
+  return part === undefined ? LEASE_PREFIX : `${LEASE_PREFIX}part-${part}/`;
 }

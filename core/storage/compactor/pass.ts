@@ -89,6 +89,7 @@ export interface PassOptions
   readonly chunkMerge?: ChunkMergeSettings;
   readonly onChunksMerged?: NonNullable<ChunkMergeOptions["onChunksMerged"]>;
   readonly finishedTables?: NonNullable<ChunkMergeOptions["finishedTables"]>;
+  readonly leaseTable?: ChunkMergeOptions["leaseTable"];
   readonly recompression?: RecompressSettings;
   readonly deletes?: {
     readonly requests: DeleteRequests;

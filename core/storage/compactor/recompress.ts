@@ -4,6 +4,7 @@
  */
 
 import { crc32c } from "../../lib/bytes/crc32c.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
 import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -16,7 +17,12 @@ import type { StoredSeries } from "../tsdb/series-cursor.ts";
 import type { Table } from "../tsdb/table.ts";
 import { ChunkReplacement } from "./chunk-replacement.ts";
 import type { TableFailure } from "./failure.ts";
-import { type ChunkJobOptions, runIndexJob, type TenantIndex } from "./index-jobs.ts";
+import {
+  type ChunkJobOptions,
+  type JobOutcome,
+  runIndexJob,
+  type TenantIndex,
+} from "./index-jobs.ts";
 import { RECOMPRESSED_PREFIX } from "./keys.ts";
 import type { MergedChunk } from "./merge-entries.ts";
 import type { SpareSpace } from "./spare-space.ts";
@@ -47,8 +53,8 @@ export interface RecompressReport {
 const MAX_SIZE_RATIO = 0.95;
 const CONCURRENT_SERIES = 4;
 /**
- * A large day takes several passes, each of which first reads past the chunks that are done. To
- * make progress, a pass continues for this long after its first replacement, whatever its deadline.
+ * A large day takes several passes. If its index has changed in between, one first reads past the chunks
+ * that are done. To make progress, a pass continues for this long after its first replacement, whatever its deadline.
  */
 const MIN_WORK_MS = 60_000;
 
@@ -60,7 +66,7 @@ export async function recompressColdChunks(options: RecompressOptions): Promise<
       verb: "pack",
       recordPrefix: RECOMPRESSED_PREFIX,
       afterMs,
-      visit: async (index) => ({ key: await run.recompressIndex(index) }),
+      visit: (index) => run.recompressIndex(index),
     },
     options,
   );
@@ -79,10 +85,10 @@ class RecompressRun {
   }
 
   /**
-   * Recompresses the chunks of one tenant's index file, and returns the key of the resulting index
-   * file. If time runs out, it commits the chunks that are done and returns undefined.
+   * Recompresses the chunks of one tenant's index file, and commits those that are done if time runs
+   * out. The notes are then a hash of the resulting file's key, and the number of its finished series.
    */
-  async recompressIndex(index: TenantIndex): Promise<string | undefined> {
+  async recompressIndex(index: TenantIndex): Promise<JobOutcome> {
     const { packed, bytesBefore, bytesAfter } = this.report;
     try {
       return await this.#rewriteIndex(index);
@@ -93,16 +99,21 @@ class RecompressRun {
     }
   }
 
-  async #rewriteIndex(index: TenantIndex): Promise<string | undefined> {
-    const { table, tenant, reader, space } = index;
+  async #rewriteIndex(index: TenantIndex): Promise<JobOutcome> {
+    const { table, tenant, reader, space, notes } = index;
     const { signal } = this.#options;
     const replacement = new ChunkReplacement(index, this.#options);
-    let isComplete = true;
+    const skipped = notes[0] === crc32c(utf8(index.key)) ? notes[1]! : 0;
+    let started = 0;
+    let firstUnfinished = Infinity;
     const visit = async (series: StoredSeries) => {
       const { fingerprint } = series;
-      for (const ref of series.chunks) {
-        if (this.#isOutOfTime() || space.isExhausted) isComplete = false;
-        if (!isComplete) return;
+      const position = started++;
+      for (const ref of position < skipped ? [] : series.chunks) {
+        if (this.#isOutOfTime() || space.isExhausted) {
+          firstUnfinished = Math.min(firstUnfinished, position);
+          return;
+        }
         const packed = await this.#recompress(table, { tenant, fingerprint, ref }, space);
         if (packed !== undefined) await replacement.replace(series, [ref], [packed]);
       }
@@ -115,7 +126,8 @@ class RecompressRun {
     };
     await forEachConcurrent(reader.storedSeries(), visit, concurrencyLimits);
     const key = await replacement.commit();
-    return isComplete ? key : undefined;
+    if (firstUnfinished === Infinity) return { key };
+    return { key: undefined, notes: [crc32c(utf8(key)), firstUnfinished] };
   }
 
   #isOutOfTime(): boolean {

@@ -112,10 +112,10 @@ async function measureLeadOverStore({
   measureDisk,
 }: RetentionClockDeps): Promise<number> {
   if (measureDisk !== undefined) return 0;
-  const number = (await listAndProbeTerms(store)).at(-1) ?? 0;
-  const term = await readTerm(store, number).catch(ignoreCorrupt);
+  const number = (await listAndProbeTerms({ store })).at(-1) ?? 0;
+  const term = await readTerm({ store }, number).catch(ignoreCorrupt);
   if (term === undefined || Math.abs(clock.nowMs() - term.atMs) > MAX_STEP_MS) return 0;
-  return term.atMs - ((await findModifiedMs(store, number)) ?? term.atMs);
+  return term.atMs - ((await findModifiedMs({ store }, number)) ?? term.atMs);
 }
 
 /** A damaged record counts as none, and is replaced. */

@@ -1,16 +1,18 @@
 /**
  * The compactor's background loop. It runs periodic passes, and between them deletes the chunks
  * whose deletion delay has passed (a "sweep"). All work happens under a lease, so only one of
- * several servers compacts a bucket, and another takes over if it dies. Failures are logged and
- * retried on the next pass; they never stop the server.
+ * several servers runs passes on a bucket, and another takes over if it dies. If it falls behind
+ * with rewriting chunks, the others lease days of that work. Failures are logged and retried on the
+ * next pass; they never stop the server.
  */
 
 import { getOrInsert } from "../../model/maps.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
+import type { Table } from "../tsdb/table.ts";
 import type { IndexLocation } from "./compact-table.ts";
 import { ConsistentListingStore } from "./consistent-listing.ts";
 import { SpaceReclaimer } from "./full-store.ts";
-import { Lease, type LeaseHolder } from "./lease.ts";
+import { Lease, type LeaseHolder, readRunningTerm } from "./lease.ts";
 import type { LeaseDeps } from "./lease-terms.ts";
 import { ORPHAN_AGE_MS } from "./orphans.ts";
 import type { PassOptions, PassRetention } from "./pass.ts";
@@ -45,6 +47,9 @@ const CATCH_UP_DAYS = 14;
  */
 const SEGMENT_GRACE_PASSES = 3;
 
+/** A compactor without the lease looks for shared work at least this often in each interval. */
+const STANDBY_TICKS = 10;
+
 /** The orphan scan stops when this share of the time until the next pass is over. */
 const ORPHAN_SCAN_INTERVAL_SHARE = 0.8;
 
@@ -74,6 +79,8 @@ export interface CompactorOptions
   readonly retentionIntervalMs: number;
 }
 
+type RewriteReports = readonly ({ readonly failures: readonly unknown[] } | undefined)[];
+
 export class Compactor {
   readonly #options: CompactorOptions;
   readonly #stopping = new AbortController();
@@ -88,6 +95,10 @@ export class Compactor {
   /** The marks of a failed sweep stay due, and are retried only by full passes. */
   #hasSweepFailed = false;
   #hasHeldLease = false;
+  /** Whether the last attempt to work found that another compactor is in charge. */
+  #isStandby = false;
+  /** Whether the last pass ran out of time for rewriting chunks. The next one then shares that work. */
+  #isBehind = false;
   #isMigrated = false;
   readonly #segments = new SegmentMaintenance();
   readonly #finishedTables = new Map<string, string>();
@@ -125,11 +136,13 @@ export class Compactor {
     while (!signal.aborted) {
       const waitMs = Math.max(0, nextPassMs - clock.ticksMs());
       await clock.sleep(Math.min(tickMs, waitMs), signal);
-      tickMs = SWEEP_INTERVAL_MS;
       if (signal.aborted) return;
       const isDue = clock.ticksMs() >= nextPassMs;
       if (isDue) nextPassMs = clock.ticksMs() + compactionIntervalMs;
       await this.#runDueWork(isDue);
+      if (this.#isStandby) await this.#takeSharedWork();
+      const standbyTickMs = this.#isStandby ? compactionIntervalMs / STANDBY_TICKS : Infinity;
+      tickMs = Math.min(SWEEP_INTERVAL_MS, standbyTickMs);
     }
   }
 
@@ -140,7 +153,10 @@ export class Compactor {
   async #runDueWork(isPass: boolean): Promise<void> {
     const { logger, meter, compactionIntervalMs, isLeader } = this.#options;
     const { signal } = this.#stopping;
-    if (isLeader?.() === false) return;
+    if (isLeader?.() === false) {
+      this.#isStandby = true;
+      return;
+    }
     try {
       if ((await this.#options.mayChangeBucket?.({ ...this.#options, signal }, isPass)) === false)
         return;
@@ -156,17 +172,15 @@ export class Compactor {
       };
       const otherHolder = await withLease(
         { ...this.#options, signal, ...leaseOptions, previousPass: this.#previousPass },
-        async (options) => {
+        async (options, lease) => {
           this.#hasHeldLease = true;
           meter.gauge(RUNNING_METRIC, 1);
-          if (isPass)
-            return await this.#runFullPass(
-              withSharedListings({ ...options, finishedTables: this.#finishedTables }),
-            );
+          if (isPass) return await this.#runFullPass(options, lease);
           if (shouldSweep) await this.#sweep(options);
           if (hasSegmentBacklog) await this.#updateSegments(options, { merges: false });
         },
       );
+      this.#isStandby = otherHolder !== undefined;
       if (otherHolder === undefined) return;
       meter.gauge(RUNNING_METRIC, 0);
       logger.log(shouldSweep ? "info" : "debug", "another compactor holds the lease", {
@@ -186,8 +200,9 @@ export class Compactor {
     return false;
   }
 
-  async #runFullPass(options: PassOptions): Promise<void> {
-    const { clock, retentionIntervalMs, logger, meter, compactionIntervalMs } = this.#options;
+  async #runFullPass(leased: PassOptions, lease: Lease): Promise<void> {
+    const { clock, retentionIntervalMs, meter, compactionIntervalMs } = this.#options;
+    let options = withSharedListings(leased);
     const startMs = clock.ticksMs();
     // The deadline for chunk merging and recompression.
     const untilMs = startMs + compactionIntervalMs / 2;
@@ -209,6 +224,54 @@ export class Compactor {
       return report;
     });
     const sweep = await this.#sweep(options);
+    const leftMs = untilMs - clock.ticksMs();
+    let rewrites: RewriteReports;
+    if (this.#isBehind && leftMs > 0) {
+      const sharedUntilMs = Math.floor(clock.nowMs() + leftMs);
+      rewrites = await lease.share(sharedUntilMs, () => this.#rewriteShare(leased, sharedUntilMs));
+      // The listing lacks what the others have written.
+      options = withSharedListings(leased);
+    } else rewrites = await this.#rewriteChunks(options, untilMs);
+    this.#isBehind = clock.ticksMs() >= untilMs;
+    const segments = await this.#updateSegments(options, { merges: true });
+    const steps = [retention, sweep, ...rewrites, segments];
+    if (this.#failedTables.size === 0 && !steps.some((step) => step?.failures.length))
+      meter.gauge(LAST_SUCCESS_METRIC, clock.nowMs() / 1000);
+    await this.#scanForOrphans(options, startMs);
+  }
+
+  /** Joins in if the holder of the lease shares its work. */
+  async #takeSharedWork(): Promise<void> {
+    const options = { ...this.#options, signal: this.#stopping.signal };
+    const { clock, logger, signal, mayChangeBucket } = options;
+    try {
+      const { sharedUntilMs = 0 } =
+        (await readRunningTerm(this.#partLeaseDeps).catch(() => {})) ?? {};
+      if (sharedUntilMs <= clock.nowMs() || (await mayChangeBucket?.(options, false)) === false)
+        return;
+      const locations = guardLocations(options, [], new Map());
+      await this.#rewriteShare({ ...options, locations }, sharedUntilMs);
+    } catch (error) {
+      if (!signal.aborted) logger.log("error", "failed to run compaction", { err: error });
+    }
+  }
+
+  get #partLeaseDeps(): LeaseDeps {
+    const store = onePerStore(this.#options.locations).at(-1)!.objects;
+    return { ...this.#options, store, signal: this.#stopping.signal };
+  }
+
+  /** Rewrites the chunks of those tables whose leases this compactor gets. */
+  #rewriteShare(options: PassOptions, sharedUntilMs: number): Promise<RewriteReports> {
+    const untilMs = options.clock.ticksMs() + sharedUntilMs - options.clock.nowMs();
+    const leaseTable = ({ number }: Table) =>
+      Lease.acquirePart(this.#partLeaseDeps, number, sharedUntilMs);
+    return this.#rewriteChunks({ ...options, leaseTable }, untilMs);
+  }
+
+  async #rewriteChunks(passOptions: PassOptions, untilMs: number): Promise<RewriteReports> {
+    const { clock, logger, compactionIntervalMs } = this.#options;
+    const options = { ...passOptions, finishedTables: this.#finishedTables };
     const joined = await runChunkMerge(options, untilMs);
     if (joined !== undefined && joined.chunksBefore > 0) {
       const { chunksBefore: before, chunksAfter: after, duplicates } = joined;
@@ -226,11 +289,7 @@ export class Compactor {
       const { packed: count, bytesBefore: before, bytesAfter: after } = packed;
       logger.log("info", "packed cold chunks", { count, before, after });
     }
-    const segments = await this.#updateSegments(options, { merges: true });
-    const steps = [retention, sweep, joined, overlaps, packed, segments];
-    if (this.#failedTables.size === 0 && !steps.some((step) => step?.failures.length))
-      meter.gauge(LAST_SUCCESS_METRIC, clock.nowMs() / 1000);
-    await this.#scanForOrphans(options, startMs);
+    return [joined, overlaps, packed];
   }
 
   async #applyRetention(options: PassOptions): Promise<PassRetention | undefined> {
@@ -281,11 +340,12 @@ export class Compactor {
 
 /**
  * Runs `work` while holding the lease of every store; writes fail once any lease is lost. If
- * another process holds a lease, returns that holder without running `work`.
+ * another process holds a lease, returns that holder without running `work`. `work` gets the lease of
+ * the last store.
  */
 export async function withLease(
   options: PassOptions & Pick<LeaseDeps, "holder" | "reservationMs" | "unreadableTermMs">,
-  work: (options: PassOptions) => Promise<void>,
+  work: (options: PassOptions, lease: Lease) => Promise<void>,
 ): Promise<LeaseHolder | undefined> {
   const { clock, logger, holder, reservationMs = 0, unreadableTermMs } = options;
   const leases: Lease[] = [];
@@ -314,7 +374,7 @@ export async function withLease(
     }
     const leasedOptions = { ...options, locations: guardLocations(options, leases, reclaimers) };
     if (deletedForSpace > 0) await freeSpace(leasedOptions, deletedForSpace);
-    await work(leasedOptions);
+    await work(leasedOptions, leases.at(-1)!);
     return undefined;
   } finally {
     for (const lease of leases) await lease.release();

@@ -13,6 +13,7 @@ import { getOrInsert } from "../../../core/model/maps.ts";
 import type { Schema } from "../../../core/model/schema.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
 import { msToNs } from "../../../core/model/time.ts";
+import type { Codecs } from "../../../core/ports/codecs.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import { NOOP_METER } from "../../../core/ports/meter.ts";
 import { inlineWorkers } from "../../../core/ports/workers.ts";
@@ -87,6 +88,8 @@ export interface Setup {
   readonly mergesChunks: boolean;
   readonly mergesOverlaps: boolean;
   readonly recompressesChunks: boolean;
+  /** How long a server takes to pack a block. If that is long, the compactors share the work. */
+  readonly packingMs: number;
   /** Whether index segments are enabled. */
   readonly segments: boolean;
   /** The size of each server's cache on its local disk, or 0 for none. */
@@ -243,7 +246,9 @@ export class Deployment {
     overlapsByCommand: 0,
     overlapsByServer: 0,
     diskCacheHits: 0,
+    packedAtOnce: 0,
   };
+  readonly #packing = new Set<SimProcess>();
   readonly usage = new FeatureUsage();
   // Called whenever a server has started or restarted.
   onReady: () => void = () => {};
@@ -445,7 +450,7 @@ export class Deployment {
       scratchDisk: process.scratchDisk(),
       budgetBytes: this.#setup.budgetBytes,
       random: this.#env.random,
-      codecs: CODECS,
+      codecs: this.#createSlowCodecs(process),
       meter: {
         ...NOOP_METER,
         gauge: (name, value) => this.usage.gauge(name, value),
@@ -481,6 +486,22 @@ export class Deployment {
       lifecycle: ingester?.lifecycle,
     };
     this.onReady();
+  }
+
+  #createSlowCodecs(process: SimProcess): Codecs {
+    const { packingMs } = this.#setup;
+    const compress: Codecs["compress"] = (encoding, bytes, options) => {
+      const compressed = CODECS.compress(encoding, bytes, options);
+      if (!options?.hard || packingMs === 0) return compressed;
+      if ([...this.#packing].some((other) => other !== process && other.isAlive))
+        this.counts.packedAtOnce++;
+      this.#packing.add(process);
+      return process.clock.sleep(packingMs).then(() => {
+        this.#packing.delete(process);
+        return compressed;
+      });
+    };
+    return { ...CODECS, compress };
   }
 
   /** Nothing syncs the cache's files, so a crash may leave them short or with stale bytes. */

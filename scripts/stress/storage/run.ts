@@ -44,6 +44,7 @@ export type OperatorAction = keyof typeof ACTIONS;
 
 const FAULT_PHASE_MS = 40 * MINUTE_MS;
 const MAX_RECOVERY_MS = 6 * HOUR_MS;
+const SLOW_PACKING_MS = 2 * MINUTE_MS;
 const TENANTS = ["ann", "bob"].map(literalTenant);
 /**
  * `ageMs` is the age of a stream's lines when they are pushed. Lines of the last stream pass the
@@ -167,8 +168,10 @@ class StorageRun {
   constructor(env: SimEnvironment, overrides: RunOptions["setup"]) {
     const { random } = env;
     this.#env = env;
+    const topology = random.pick(["single", "cron", "cluster", "replicated"] as const);
     this.#setup = {
-      topology: random.pick(["single", "cron", "cluster", "replicated"] as const),
+      topology,
+      packingMs: topology === "cluster" ? SLOW_PACKING_MS : 0,
       mergesChunks: random.chance(0.7),
       mergesOverlaps: random.chance(0.8),
       recompressesChunks: random.chance(0.5),
