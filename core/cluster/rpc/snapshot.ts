@@ -99,7 +99,7 @@ export const SNAPSHOT_RESPONSE = message({
   flushed: [4, bytes],
   /** A fragment of the encoded result. */
   result: [5, bytes],
-  /** Lines in push format. In place of labels, each stream has its position, or its window's. */
+  /** Lines as `encodeColumns` writes them. In place of labels, each stream has its position, or its window's. */
   rows: [6, bytes],
   /** The windows that did not fit, as pieces of the requested ones, with their sizes. */
   unsent: [7, bytes],

@@ -1,13 +1,16 @@
-/** Compares the encoder of pushes with a plain one, which nests a writer for each message. */
+/** Compares the encoders of pushes with a plain one, which nests a writer for each message. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ProtoWriter } from "../../lib/bytes/proto.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import type { Block } from "../../model/block.ts";
+import { Corrupt } from "../../model/errors.ts";
 import type { PushStream } from "../../model/push.ts";
+import { BatchStream } from "../../model/push.ts";
 import { Random } from "../../sim/random.ts";
 import { encodePush } from "./encode-proto.ts";
+import { decodeColumns, encodeColumns } from "./push-columns.ts";
 
 const SECOND = 1_000_000_000n;
 const TIMES = [
@@ -97,5 +100,46 @@ test("generated pushes are encoded as a plain encoder does", () => {
     // The repeated streams have cached fingerprints.
     const push = [...streams, ...streams.slice(0, 1)];
     assert.deepEqual(encodePush(push).slice(), encodePlainly(push), `seed ${seed}`);
+  }
+});
+
+test("generated pushes survive the columns, also as ranges of a batch", () => {
+  for (let seed = 1; seed <= 60; seed++) {
+    const random = new Random(seed);
+    const whole = Array.from({ length: random.int(0, 6) }, () => generateStream(random));
+    const ranges = whole.map(({ rows: batch, labels, labelText }) => {
+      const first = random.int(0, batch.rows + 1);
+      const end = random.int(first, batch.rows + 1);
+      return new BatchStream({ batch, first, end }, labels, labelText);
+    });
+    const push = [...ranges, ...whole];
+    // A message begins at any offset of its frame.
+    const received = Uint8Array.from([0, ...encodeColumns(push)]).subarray(1);
+    const decoded = decodeColumns(received).map(
+      (rows, index) => new BatchStream(rows, push[index]!.labels, rows.labelText),
+    );
+    assert.deepEqual(encodePlainly(decoded), encodePlainly(push), `seed ${seed}`);
+  }
+});
+
+test("damaged columns are rejected, or stay within their bounds", () => {
+  const random = new Random(1);
+  const bytes = encodeColumns([generateStream(random), generateStream(random)]);
+  for (let size = 0; size < bytes.length; size += 1 + (size >> 4))
+    assert.throws(() => decodeColumns(bytes.subarray(0, size)), Corrupt);
+  for (let offset = 0; offset < Math.min(bytes.length, 2000); offset++) {
+    const damaged = bytes.slice();
+    damaged[offset]! ^= random.int(1, 256);
+    try {
+      for (const { batch, first, end } of decodeColumns(damaged)) {
+        const { starts, ends, text, metadata } = batch;
+        assert.ok(first <= end && end <= batch.rows);
+        assert.ok(ends.every((stop, row) => starts[row]! <= stop && stop <= text.length));
+        assert.ok(metadata?.pairStarts.every((at) => 2 * at <= metadata.pairs.length) ?? true);
+        assert.ok(metadata?.pairs.every((symbol) => symbol < metadata.symbols.length) ?? true);
+      }
+    } catch (error) {
+      if (!(error instanceof Corrupt)) throw error;
+    }
   }
 });

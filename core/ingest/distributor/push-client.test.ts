@@ -5,18 +5,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RECORDED_VERSIONS, recordedCalls } from "../../../fixtures/grpc/calls.ts";
-import { pushStream, toRowTuples } from "../../../fixtures/push/rows.ts";
-import { PUSHER } from "../../cluster/rpc/methods.ts";
+import { pushStream, type RowTuple, toRowTuples } from "../../../fixtures/push/rows.ts";
+import { PUSH_COLUMNS_PATH, PUSHER } from "../../cluster/rpc/methods.ts";
 import { toHex } from "../../lib/bytes/binary-text.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
+import type { Pusher } from "../../ports/pusher.ts";
 import { servePusher } from "../../server/grpc/ingester-server/pusher.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { SimRpc } from "../../sim/rpc.ts";
 import { decodeProto } from "../codec/decode-proto.ts";
 import { encodePush } from "../codec/encode-proto.ts";
 import { LabelCache } from "../codec/label-cache.ts";
-import { remotePusher } from "./push-client.ts";
+import { decodeColumns } from "../codec/push-columns.ts";
+import { createRemotePushers } from "./push-client.ts";
 
 test("recorded pushes re-encode to identical bytes", () => {
   const labels = new LabelCache();
@@ -48,29 +50,44 @@ test("negative and extreme timestamps round-trip exactly", () => {
   assert.deepEqual([...decoded!.rows.times], times);
 });
 
-test("remotePusher() delivers lines and reports how many were rejected", async () => {
-  const net = new SimRpc({ clock: new SimClock() });
-  const stream = pushStream({ a: "b" }, [
-    [5n, "one", { k: "v" }],
-    [6n, ""],
-  ]);
-  // The client reads the number of rejected entries, 2, from this text.
-  const text = "user 'fake', total ignored: 2 out of 7 for stream: {a=\"b\"}";
-  let received: unknown;
-  net.listen(
-    "ingester",
-    servePusher({
+for (const [peerKind, options, paths] of [
+  ["lokits", { path: PUSH_COLUMNS_PATH, decode: decodeColumns }, ["ours", "ours", "ours"]],
+  ["Loki", {}, ["ours", "Loki's", "Loki's", "ours", "Loki's"]],
+] as const) {
+  test(`a push reaches an ingester of ${peerKind}, and reports how many lines were rejected`, async () => {
+    const clock = new SimClock();
+    const net = new SimRpc({ clock });
+    const rows: RowTuple[] = [
+      [5n, "one", { k: "v" }],
+      [6n, ""],
+    ];
+    // The client reads the number of rejected entries, 2, from this text.
+    const text = "user 'fake', total ignored: 2 out of 7 for stream: {a=\"b\"}";
+    const received: unknown[] = [];
+    const ingester: Pusher = {
       push: async (tenant, streams) => {
-        received = [tenant, streams.map((pushed) => [pushed.labelText, toRowTuples(pushed)])];
+        received.push([tenant, streams.map((pushed) => [pushed.labelText, toRowTuples(pushed)])]);
         throw new BadRequest(text, { status: 429 });
       },
-    }),
-  );
-  const pusher = remotePusher(net.dialer("distributor").connect("ingester"), 5000);
-  await assert.rejects(pusher.push(SINGLE_TENANT, [stream]), {
-    message: text,
-    status: 429,
-    entries: 2,
+    };
+    net.listen("ingester", servePusher(ingester, options));
+    const peer = net.dialer("distributor").connect("ingester");
+    const unary = peer.unary.bind(peer);
+    const called: string[] = [];
+    peer.unary = (path, ...rest) => {
+      called.push(path === PUSHER.push.path ? "Loki's" : "ours");
+      return unary(path, ...rest);
+    };
+    const pusher = createRemotePushers(clock, 5000)(peer, "ingester");
+    for (const pauseMs of [0, 60_000, 0]) {
+      const stream = pushStream({ a: "b" }, rows);
+      const pushed = pusher.push(SINGLE_TENANT, [stream]);
+      // The caller may reuse its buffer at once.
+      stream.rows.text.fill(0);
+      await assert.rejects(pushed, { message: text, status: 429, entries: 2 });
+      await clock.advance(pauseMs);
+    }
+    assert.deepEqual(received, Array(3).fill(["fake", [['{a="b"}', rows]]]));
+    assert.deepEqual(called, paths);
   });
-  assert.deepEqual(received, ["fake", [['{a="b"}', toRowTuples(stream)]]]);
-});
+}

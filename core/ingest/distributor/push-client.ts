@@ -4,38 +4,60 @@
  */
 
 import { asTenant } from "../../cluster/rpc/call-metadata.ts";
-import { PUSHER } from "../../cluster/rpc/methods.ts";
-import { fromRpcFailure } from "../../cluster/rpc/status.ts";
+import { PUSH_COLUMNS_PATH, PUSHER } from "../../cluster/rpc/methods.ts";
+import { fromRpcFailure, isUnimplemented } from "../../cluster/rpc/status.ts";
 import { BadRequest } from "../../model/errors.ts";
-import type { PushStream } from "../../model/push.ts";
+import { evictOldest } from "../../model/maps.ts";
+import { BatchStream, type PushStream } from "../../model/push.ts";
+import type { Clock } from "../../ports/clock.ts";
 import type { Pusher } from "../../ports/pusher.ts";
 import type { RpcPeer } from "../../ports/rpc.ts";
 import { encodePush } from "../codec/encode-proto.ts";
+import { decodeColumns, encodeColumns } from "../codec/push-columns.ts";
+
+/** An ingester that does not know our call, such as Loki's, gets Loki's for this long. */
+const UNSUPPORTED_PAUSE_MS = 60_000;
+const MAX_UNSUPPORTED = 10_000;
 
 /**
- * Creates a Pusher that sends to `peer`. Each push is encoded before its first await, so the caller
- * need not keep the rows until the response.
+ * Returns a function that gives the Pusher for the peer at an address. Each push is encoded before its
+ * first await, so the caller need not keep the rows until the response.
  */
-export function remotePusher(peer: RpcPeer, timeoutMs: number): Pusher {
-  return {
-    push: async (tenant, streams) => {
-      const request = pushRequest(streams);
-      try {
-        await peer.unary(PUSHER.push.path, request, asTenant(tenant, { timeoutMs }));
-      } catch (error) {
-        throw withEntryCount(fromRpcFailure(error));
-      }
+export function createRemotePushers(clock: Clock, timeoutMs: number) {
+  const unsupportedUntilMs = new Map<string, number>();
+  return (peer: RpcPeer, address: string): Pusher => ({
+    async push(tenant, streams) {
+      const send = (path: string, request: Uint8Array) =>
+        peer.unary(path, request, asTenant(tenant, { timeoutMs })).catch((error) => {
+          throw withEntryCount(fromRpcFailure(error));
+        });
+      if (clock.ticksMs() < (unsupportedUntilMs.get(address) ?? -Infinity))
+        return void (await send(PUSHER.push.path, toProtobuf(streams)));
+      const columns = toColumns(streams);
+      await send(PUSH_COLUMNS_PATH, columns).catch((error) => {
+        if (!isUnimplemented(error)) throw error;
+        unsupportedUntilMs.set(address, clock.ticksMs() + UNSUPPORTED_PAUSE_MS);
+        evictOldest(unsupportedUntilMs, MAX_UNSUPPORTED);
+        const copies = decodeColumns(columns).map(
+          (rows, index) => new BatchStream(rows, streams[index]!.labels, rows.labelText),
+        );
+        return send(PUSHER.push.path, encodePush(copies));
+      });
     },
-  };
+  });
 }
 
-/** Encoded requests, keyed by the stream list that replicas share. */
-const REQUESTS = new WeakMap<readonly PushStream[], Uint8Array>();
+const toColumns = encodeOnce(encodeColumns);
+const toProtobuf = encodeOnce(encodePush);
 
-function pushRequest(streams: readonly PushStream[]): Uint8Array {
-  let request = REQUESTS.get(streams);
-  if (request === undefined) REQUESTS.set(streams, (request = encodePush(streams)));
-  return request;
+/** Keeps the encoded requests by the stream list that replicas share. */
+function encodeOnce(encode: (streams: readonly PushStream[]) => Uint8Array) {
+  const requests = new WeakMap<readonly PushStream[], Uint8Array>();
+  return (streams: readonly PushStream[]): Uint8Array => {
+    let request = requests.get(streams);
+    if (request === undefined) requests.set(streams, (request = encode(streams)));
+    return request;
+  };
 }
 
 /** Reads the number of rejected entries from the error text. The other entries were stored. */

@@ -20,7 +20,7 @@ import {
   encodeWindows,
   KEEPALIVE_INTERVAL_MS,
 } from "../../cluster/rpc/snapshot.ts";
-import { decodeProto } from "../../ingest/codec/decode-proto.ts";
+import { decodeColumns } from "../../ingest/codec/push-columns.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { AsyncQueue } from "../../lib/concurrency/async-queue.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
@@ -348,7 +348,7 @@ export class Snapshot implements RemoteReader {
 
 function decodeRows(rows: Uint8Array): { position: number; block: Block }[] {
   if (rows.length === 0) return [];
-  return decodeProto(rows).map(({ labelText, rows }) => ({
+  return decodeColumns(rows).map(({ labelText, rows }) => ({
     position: Number(labelText),
     block: trimBlockText(rows),
   }));

@@ -3,7 +3,7 @@
 import { callUnary } from "../../cluster/rpc/call.ts";
 import { HEALTH } from "../../cluster/rpc/methods.ts";
 import { Distributor } from "../../ingest/distributor/distributor.ts";
-import { remotePusher } from "../../ingest/distributor/push-client.ts";
+import { createRemotePushers } from "../../ingest/distributor/push-client.ts";
 import { RateStore } from "../../ingest/distributor/rate-store.ts";
 import { remoteRates } from "../../ingest/distributor/rates-client.ts";
 import { RingPusher } from "../../ingest/distributor/ring-pusher.ts";
@@ -78,6 +78,7 @@ function openForwarding(context: RoleContext, ports: DistributorPorts): Forwardi
   const ring = rings.ring("ingester");
   const lifecycler = ingester && rings.lifecycler("ingester");
   const timeoutMs = config.ms("ingester_client.remote_timeout");
+  const getRemotePusher = createRemotePushers(clock, timeoutMs);
   const ringPusher = new RingPusher({
     ring,
     remainingRing: ring.withoutLeaving(),
@@ -88,7 +89,7 @@ function openForwarding(context: RoleContext, ports: DistributorPorts): Forwardi
     getPusher: ({ id, address }) =>
       localPusher !== undefined && id === lifecycler?.id
         ? localPusher
-        : remotePusher(peers.getPeer(address, id), timeoutMs),
+        : getRemotePusher(peers.getPeer(address, id), address),
   });
   // Connects in advance so that the first push does not wait.
   const preconnect = () => {

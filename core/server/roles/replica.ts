@@ -14,7 +14,7 @@ import { callUnary, handleUnary } from "../../cluster/rpc/call.ts";
 import { asTenant } from "../../cluster/rpc/call-metadata.ts";
 import { findHandler } from "../../cluster/rpc/dispatch.ts";
 import type { Method } from "../../cluster/rpc/methods.ts";
-import { PUSHER, REPLICA } from "../../cluster/rpc/methods.ts";
+import { PUSH_COLUMNS_PATH, PUSHER, REPLICA } from "../../cluster/rpc/methods.ts";
 import type { ReplicaStatus } from "../../cluster/rpc/replica.ts";
 import { isUnimplemented } from "../../cluster/rpc/status.ts";
 import type { IngesterLifecycle } from "../../ingest/ingester/lifecycle.ts";
@@ -287,17 +287,20 @@ export class Replica {
 
   /** `served` are the ingester's other handlers. A push is replaced by one that notes its factor. */
   createHandlers(served: RpcHandlers): RpcHandlers {
-    const push = findHandler(served, PUSHER.push.path, "unary");
-    return {
-      [PUSHER.push.path]: {
+    const wrapPush = (path: string): RpcHandlers => ({
+      [path]: {
         unary: async (request, call) => {
           await this.#noteFactor(
             Number(call.metadata[REPLICATION_FACTOR_KEY]),
             LOW_FACTOR_QUIET_MS,
           );
-          return await push.unary(request, call);
+          return await findHandler(served, path, "unary").unary(request, call);
         },
       },
+    });
+    return {
+      ...wrapPush(PUSHER.push.path),
+      ...wrapPush(PUSH_COLUMNS_PATH),
       ...handleUnary(REPLICA.join, async (member) => {
         const known = { roster: this.#roster.list(), retired: this.#roster.listRetired() };
         const callerStartCount = this.#startCounts.get(member.id) ?? 0;

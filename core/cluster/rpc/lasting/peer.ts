@@ -39,8 +39,11 @@ const UNSUPPORTED_PAUSE_MS = 60_000;
 const CANCEL_WAIT_MS = 2000;
 const MAX_DISCARDED_MESSAGES = 8;
 const MIN_COMPRESSED_BYTES = 1024;
-/** For less, setting up zstd costs more than the rest of the call. */
-const MIN_ZSTD_BYTES = 16 << 10;
+/**
+ * For less, setting up zstd costs more than the rest of the call. For more, Snappy costs less than the
+ * transport's copies of the bytes that it saves.
+ */
+const LARGE_BYTES = 16 << 10;
 /** The server has ended the stream without reading the call. */
 const NOT_SERVED = new RpcFailure(RPC_CODES.unavailable, "the member is stopping");
 
@@ -69,9 +72,10 @@ class LastingPeer implements RpcPeer {
     if (stream === undefined) return await this.#peer.unary(path, request, options);
     const call = new OutgoingCall(stream, options, this.#deps.clock);
     try {
-      const isCompressed = this.#deps.compresses && request.length >= MIN_COMPRESSED_BYTES;
+      const minBytes = this.#deps.compresses ? MIN_COMPRESSED_BYTES : LARGE_BYTES;
+      const isCompressed = request.length >= minBytes;
       const { encoding, bytes } = isCompressed
-        ? await compressOnce(request, this.#deps.codecs)
+        ? await compressOnce(request, this.#deps)
         : { encoding: ENCODINGS.none, bytes: request };
       const { metadata = {} } = options;
       const header = { path, metadata, isUnary: true, encoding, requestBytes: request.length };
@@ -166,12 +170,12 @@ class LastingPeer implements RpcPeer {
 /** The replicas of a push get the same request, which is compressed for the first. */
 const COMPRESSED = new WeakMap<Uint8Array, Promise<{ encoding: Encoding; bytes: Uint8Array }>>();
 
-function compressOnce(request: Uint8Array, codecs: Codecs) {
+function compressOnce(request: Uint8Array, { codecs, compresses }: LastingPeerDeps) {
   const compress = async (encoding: Encoding) => ({
     encoding,
     bytes: await codecs.compress(encoding, request),
   });
-  const encoding = request.length < MIN_ZSTD_BYTES ? ENCODINGS.snappy : ENCODINGS.zstd;
+  const encoding = compresses && request.length >= LARGE_BYTES ? ENCODINGS.zstd : ENCODINGS.snappy;
   // Every runtime reads zstd, which is several times as fast as gzip, but not all write it.
   const result =
     COMPRESSED.get(request) ?? compress(encoding).catch(() => compress(ENCODINGS.gzip));

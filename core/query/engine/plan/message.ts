@@ -16,7 +16,7 @@ import { MIN_GRID_PANES } from "./reusable-panes.ts";
  * `PartialResult` changes. Cluster members compare versions before they exchange a plan, and fall
  * back to Loki's RPCs on a mismatch.
  */
-export const PLAN_VERSION = "plan/4";
+export const PLAN_VERSION = "plan/5";
 
 /**
  * Size limits for a result, which must fit in one message, and for a plan. The querier runs

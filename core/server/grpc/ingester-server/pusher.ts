@@ -25,6 +25,7 @@ export function servePusher(
   pusher: Pusher,
   {
     path = PUSHER.push.path,
+    decode = (bytes: Uint8Array) => decodeProto(bytes),
     memory = new MemoryBudget().holder("pushes"),
     resolveLabels = fromCache,
     keepsEqualLines = (_tenant: Tenant): boolean => false,
@@ -41,7 +42,7 @@ export function servePusher(
           if (memory.usedBytes === 0) reservation.forceReserve(reservedBytes);
           else reservation.reserve(reservedBytes);
           const tenant = getPushTenant(call);
-          const streams = decodeProto(bytes).map((raw) => {
+          const streams = decode(bytes).map((raw) => {
             const { labels, labelText } = resolveLabels(tenant, raw.labelText);
             return new BatchStream(raw, labels, labelText);
           });

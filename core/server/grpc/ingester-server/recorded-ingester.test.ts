@@ -11,8 +11,9 @@ import {
   recordedCorpus,
 } from "../../../../fixtures/grpc/calls.ts";
 import { pushStream } from "../../../../fixtures/push/rows.ts";
+import { asTenant } from "../../../cluster/rpc/call-metadata.ts";
 import { PUSHER, QUERIER, STREAM_DATA } from "../../../cluster/rpc/methods.ts";
-import { remotePusher } from "../../../ingest/distributor/push-client.ts";
+import { encodePush } from "../../../ingest/codec/encode-proto.ts";
 import { Ingester } from "../../../ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../../ingest/ingester/settings.ts";
 import { IngesterSource } from "../../../ingest/ingester/source.ts";
@@ -207,7 +208,7 @@ test("an ingester without replicas keeps the equal lines of a direct push", asyn
     [RECORDING_TIME_NS, "a"],
     [RECORDING_TIME_NS, "a"],
   ]);
-  await remotePusher(peer, 1000).push(SINGLE_TENANT, [listed, listed]);
+  await peer.unary(PUSHER.push.path, encodePush([listed, listed]), asTenant(SINGLE_TENANT));
   await ingester.lines.settle();
   assert.equal(ingester.find(SINGLE_TENANT)!.find(listed.labelText)!.chunks[0]!.rows, 4);
 });

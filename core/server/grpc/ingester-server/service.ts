@@ -2,11 +2,19 @@
 
 import { handleBidiStream, handleServerStream, handleUnary } from "../../../cluster/rpc/call.ts";
 import { getCallTenant, LOKITS_QUERIER_KEY, MERGING } from "../../../cluster/rpc/call-metadata.ts";
-import { INGESTER_TENANTS, QUERIER, SNAPSHOT, STREAM_DATA } from "../../../cluster/rpc/methods.ts";
+import {
+  INGESTER_TENANTS,
+  PUSH_COLUMNS_PATH,
+  QUERIER,
+  SNAPSHOT,
+  STREAM_DATA,
+} from "../../../cluster/rpc/methods.ts";
+import { decodeColumns } from "../../../ingest/codec/push-columns.ts";
 import type { Ingester } from "../../../ingest/ingester/ingester.ts";
 import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
 import { parseLabels } from "../../../lib/labels/parse-labels.ts";
+import type { Tenant } from "../../../model/tenant.ts";
 import type { RpcHandlers } from "../../../ports/rpc.ts";
 import type { StreamRateSource } from "../../../ports/stream-rates.ts";
 import { serveLogQuery, serveSampleQuery, serveTail } from "./loki-queries.ts";
@@ -37,16 +45,19 @@ export function serveIngester(
       memory.close();
     }
   }
+  const pushing = {
+    memory: ingester.budget.holder("pushes"),
+    // The streams serve as the cache of labels, which then takes no memory of its own.
+    resolveLabels: (tenant: Tenant, text: string) =>
+      ingester.find(tenant)?.find(text) ?? parseStreamLabels(text),
+    // A client may call the only ingester directly. Replicas must store what they were sent, since
+    // another replica may be a Loki, or a release that moves no lines.
+    keepsEqualLines: (tenant: Tenant) =>
+      !ingester.deps.settings.isReplicated && deps.limits.forTenant(tenant).unorderedWrites,
+  };
   return {
-    ...servePusher(ingester, {
-      memory: ingester.budget.holder("pushes"),
-      // The streams serve as the cache of labels, which then takes no memory of its own.
-      resolveLabels: (tenant, text) => ingester.find(tenant)?.find(text) ?? parseStreamLabels(text),
-      // A client may call the only ingester directly. Replicas must store what they were sent, since
-      // another replica may be a Loki, or a release that moves no lines.
-      keepsEqualLines: (tenant) =>
-        !ingester.deps.settings.isReplicated && deps.limits.forTenant(tenant).unorderedWrites,
-    }),
+    ...servePusher(ingester, pushing),
+    ...servePusher(ingester, { ...pushing, path: PUSH_COLUMNS_PATH, decode: decodeColumns }),
     ...handleServerStream(QUERIER.query, (request, call) => {
       const querierSortsRows = call.metadata[LOKITS_QUERIER_KEY] === MERGING;
       return querierSortsRows

@@ -5,7 +5,7 @@
 
 import type { SizedStreamWindow } from "../../../cluster/rpc/snapshot.ts";
 import { encodeWindows, MESSAGE_BYTES } from "../../../cluster/rpc/snapshot.ts";
-import { encodePush } from "../../../ingest/codec/encode-proto.ts";
+import { encodeColumns } from "../../../ingest/codec/push-columns.ts";
 import { type MemoryReservation, unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import type { MatchedRows } from "../../../logql/stages/matched-rows.ts";
@@ -305,6 +305,6 @@ class RowBatch {
 
   take(): LinesResponse {
     this.#bytes = 0;
-    return { rows: encodePush(this.#streams.splice(0)) };
+    return { rows: encodeColumns(this.#streams.splice(0)) };
   }
 }
