@@ -67,10 +67,12 @@ export const FAST_PATHS = {
    * that makes so many copies differ may be left out.
    */
   snapshots: new FastPath({ maxComparedCopies: 1000 }),
+  /** One replica owns all streams of a tenant that has fewer, and pushes less in two hours. */
+  smallTenants: new FastPath({ maxBytes: 128 << 20, maxStreams: 8192 }),
   /** Remote ingesters aggregate their own lines. */
   pushdown: new FastPath({}),
   /** Of so many streams, an ingester describes only those that the querier must look at. */
-  unlistedStreams: new FastPath({ minStreams: 512 }),
+  unlistedStreams: new FastPath({ minStreams: 8 }),
   /** Other queriers aggregate shares of the stored lines. One that is this late is also run here. */
   spread: new FastPath({ minBytes: 64 << 20, graceMs: 2000 }),
   /**

@@ -292,7 +292,8 @@ export class Ingester implements Pusher {
     const { lines, indexer } = this;
     const { clock } = this.deps;
     const lister = new SpanLister(lines, select, streams, clock);
-    if (indexer !== undefined && lister.usesIndex && lister.mayHaveRows) {
+    const isRead = lister.mayHaveRows && streams.some((stream) => this.#answersQueries(stream));
+    if (indexer !== undefined && lister.usesIndex && isRead) {
       indexer.noteQuery(select.tenant);
       const minBytes = Math.max(
         FAST_PATHS.parts.thresholds.queriedBytes,
@@ -365,6 +366,7 @@ export class Ingester implements Pusher {
     const record = writer.finish();
     if (record === undefined) return;
     lines.updateMemory();
+    this.ownership?.notePush(this.instance(tenant), record.length);
     const covered = this.#durability?.cover?.(tenant, accepted);
     const logged = this.#durability?.wal.log(record);
     buffer.pendingRecords++;

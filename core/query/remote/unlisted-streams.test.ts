@@ -246,7 +246,7 @@ test("a query gets few labels and lists once, also for a shard or beside another
         return { result, bytes: ingesters.traffic.bytes, uses: takeFastPathUses() };
       };
       const plain = await run("unlistedStreams=off");
-      const { result, bytes, uses } = await run("unlistedStreams.minStreams=100");
+      const { result, bytes, uses } = await run("");
       assert.deepEqual(result, plain.result);
       assert.deepEqual([uses.snapshots, uses.unlistedStreams], [1, 1], query);
       assert.ok(bytes < plain.bytes / 2, `${query}: ${bytes} of ${plain.bytes} bytes`);

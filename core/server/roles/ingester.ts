@@ -276,12 +276,14 @@ export class IngesterRole {
 
   /** From now on, the replicas of a stream leave indexing and uploading to its owner. */
   #shareWork(): void {
-    const { clock, ingesterSettings } = this.#context;
+    const { config, clock, ingesterSettings } = this.#context;
     if (!ingesterSettings.isReplicated) return;
     const { rings, peers } = this.#ports.cluster();
     const { ingester, lifecycle } = this;
     const selfId = rings.lifecycler("ingester").id;
-    const ownership = new Ownership({ ring: rings.ring("ingester"), selfId, clock });
+    const replicationFactor = config.number("ingester.lifecycler.ring.replication_factor");
+    const ring = rings.ring("ingester");
+    const ownership = new Ownership({ ring, selfId, replicationFactor, clock });
     ingester.ownership = ownership;
     lifecycle.flusher.sharing = new SharedFlush({
       ...ingester.deps,

@@ -1,7 +1,7 @@
 /** Tests how the replicas of a cluster divide the work of indexing, storing and querying. */
 
 import assert from "node:assert/strict";
-import { afterEach, test } from "node:test";
+import { afterEach, beforeEach, test } from "node:test";
 import { byKey } from "../../ingest/recent/planned-chunk.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { configureFastPaths, takeFastPathUses } from "../../model/fast-paths.ts";
@@ -12,6 +12,8 @@ import type { SimMember } from "./testing/cluster.ts";
 import { Pods, STREAMS } from "./testing/pods.ts";
 import { AMPLE_BUDGET_BYTES } from "./testing/sim-server.ts";
 
+// These tenants would otherwise have a single owner.
+beforeEach(() => configureFastPaths("smallTenants=off"));
 afterEach(() => configureFastPaths(""));
 
 const sum = (counts: readonly number[]) => counts.reduce((total, count) => total + count, 0);
@@ -157,6 +159,44 @@ test("only the owner of a stream indexes its recent lines", async () => {
     .flatMap(({ lines }) => lines.parts)
     .flatMap(({ index }) => index?.groups.get(SINGLE_TENANT) ?? []);
   assert.equal(sum(groups.map(({ group }) => group.rows)), pods.lines.length);
+});
+
+test("a small tenant has one owner, and several from when it grows until hours later", async () => {
+  configureFastPaths("smallTenants.maxBytes=20000");
+  const pods = await new Pods().start();
+  const countOwners = () =>
+    pods.members.filter(({ running }) => {
+      const { ingester } = running!.server.ingester!;
+      const streams = [...ingester.find(SINGLE_TENANT)!.streams()];
+      return streams.some((stream) => !ingester.ownership!.locate(SINGLE_TENANT, stream).rank);
+    }).length;
+  await pods.push(90, (line) => line % 30);
+  assert.equal(countOwners(), 1);
+  for (const member of pods.members.slice(1)) await pods.pushWithout(member, 9);
+  await pods.push(1800, (line) => line % 300);
+  assert.equal(countOwners(), 3);
+  for (const kind of ["backward", "metric"] as const) await pods.assertFinds(kind);
+  await pods.flush();
+  assert.equal(sum(await pods.listStored()), pods.lines.length);
+
+  const { ownership } = pods.members[0]!.running!.server.ingester!.ingester;
+  const { clock } = pods.cluster;
+  const nowMs = clock.nowMs.bind(clock);
+  const countPlacements = async (hoursLater: number) => {
+    await pods.wait(1000);
+    clock.nowMs = () => nowMs() + hoursLater * 3_600_000;
+    ownership!.refresh();
+    clock.nowMs = nowMs;
+    const locate = (_: unknown, index: number) =>
+      ownership!.locate(SINGLE_TENANT, {
+        labelText: `{a="${index}"}`,
+        token: undefined,
+        placement: undefined,
+      });
+    return new Set(Array.from({ length: 30 }, locate)).size;
+  };
+  assert.ok((await countPlacements(2)) > 1);
+  assert.equal(await countPlacements(4), 1);
 });
 
 /** Gives each member a part of three frames. The returned function damages the first member's. */

@@ -60,6 +60,7 @@ const PROBES: Record<FastPathName, readonly [setup: string, TestRequest]> = {
   snapshots: ["cluster", BULK_COUNT],
   pushdown: ["cluster", BULK_COUNT],
   unlistedStreams: ["unlisted", instant('sum(count_over_time({app=~".+"} [3h]))')],
+  smallTenants: ["pods", BULK_COUNT],
   spread: ["pods", BULK_COUNT],
   smallQueries: ["frontend", ABSENT_ID],
   workerThreads: ["threads", BULK_COUNT],

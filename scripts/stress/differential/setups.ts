@@ -406,7 +406,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
 
   /** The same behind an index gateway, with a querier that lists only a few streams at a time. */
   async passes(testbed) {
-    const fastPaths = "streamPasses.memoryFraction=0,streamPasses.minStreams=4";
+    const fastPaths = "streamPasses.memoryFraction=0,streamPasses.minStreams=4,smallTenants=off";
     const cluster = await testbed.cluster(
       [...CLUSTER_ROLES, "index-gateway"],
       REPLICATED,
@@ -425,7 +425,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     const cluster = await testbed.cluster(
       CLUSTER_ROLES,
       REPLICATED,
-      "unlistedStreams.minStreams=1",
+      "unlistedStreams.minStreams=1,smallTenants=off",
     );
     const writer = cluster.url("write-0");
     const streams = applyDeletions(testbed.data);

@@ -167,7 +167,9 @@ test("concurrent queries over many streams take turns, and none runs out of memo
 
 test("a repeated query starts with its earlier passes, and another range does not", async (t) => {
   const { run, source } = await setUp({ streams: 90, queryBytes: 64 << 20 });
-  configureFastPaths("streamPasses.memoryFraction=0,streamPasses.minStreams=20");
+  configureFastPaths(
+    "streamPasses.memoryFraction=0,streamPasses.minStreams=20,unlistedStreams=off",
+  );
   const { mock } = t.mock.method(source, "streams");
   const listPasses = async (query: string, options = {}) => {
     mock.resetCalls();

@@ -128,8 +128,9 @@ export class TestIngesters {
     void store.update("ring", () => instances);
     const settings = { ...DEFAULT_RING, heartbeatTimeoutMs: 0 };
     this.ring = new StoredRing({ store, key: "ring", clock, settings });
+    // The factor keeps the streams of these small tenants spread over all owners.
     for (const { name: selfId, ingester } of this.members)
-      ingester.ownership = new Ownership({ ring: this.ring, selfId, clock });
+      ingester.ownership = new Ownership({ ring: this.ring, selfId, replicationFactor: 0, clock });
     const dialer = {
       connect: (to: string) => this.#withTrafficCount(this.net.dialer("querier").connect(to)),
     };

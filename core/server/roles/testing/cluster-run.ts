@@ -80,7 +80,9 @@ export async function runCluster(
   // A run has too few lines for other queriers to get a share, and too few streams to leave any out.
   const unlisted = seed % 2 === 0 ? ",unlistedStreams.minStreams=1" : "";
   const lagging = seed % 3 === 0 ? ",snapshots.maxComparedCopies=1" : "";
-  configureFastPaths(`spread.minBytes=0${unlisted}${lagging}${chooseParts(seed)}`);
+  // Its tenant is small, unless the threshold makes it large at some time, or from the start.
+  const owners = [",smallTenants=off", ",smallTenants.maxBytes=3000", ""][(seed >> 1) % 3];
+  configureFastPaths(`spread.minBytes=0${unlisted}${lagging}${owners}${chooseParts(seed)}`);
   const removeBug = injection?.install?.();
   try {
     return await new ClusterRun(cluster, scenario, bug).run();
