@@ -6,7 +6,9 @@
  */
 import type { DetectedPeriod } from "../../core/config/default-server.ts";
 import { decodeVersionedJson, encodeVersionedJson } from "../../core/lib/bytes/versioned-json.ts";
+import { VolatileObjectStore } from "../../core/lib/in-memory/object-store.ts";
 import { Corrupt } from "../../core/model/errors.ts";
+import { getOrInsert } from "../../core/model/maps.ts";
 import type { CallOptions, ObjectStore } from "../../core/ports/object-store.ts";
 import type { IndexLocation } from "../../core/storage/compactor/compact-table.ts";
 import {
@@ -21,6 +23,7 @@ import {
 } from "../../core/storage/compactor/retention-policy.ts";
 import { IDENTITY_PREFIX } from "../../core/storage/store/identity.ts";
 import { NEW_SCHEMA } from "../../core/storage/store/index/discover-schema.ts";
+import { overrideStore } from "../../core/storage/store/objects/override.ts";
 import { listSegments } from "../../core/storage/store/segments/files.ts";
 import { SEGMENTS_PREFIX } from "../../core/storage/store/segments/keys.ts";
 import {
@@ -145,6 +148,26 @@ export async function protectExistingData(options: PassOptions): Promise<void> {
     if (tables.flat().length > 0) await requireConfirmation(objects);
     else await recordFirstPolicy(objects, retention, tenantLimits);
   }
+}
+
+/** Does the same for a dry run, in the returned options. Their stores keep the record in memory. */
+export async function protectForDryRun(options: PassOptions): Promise<PassOptions> {
+  const views = new Map<ObjectStore, ObjectStore>();
+  const createView = (store: ObjectStore) => {
+    const draft = new VolatileObjectStore();
+    return overrideStore(store, {
+      get: async (key, range) => (await draft.get(key, range)) ?? (await store.get(key, range)),
+      put: (key, bytes) => draft.put(key, bytes),
+    });
+  };
+  const view = (store: ObjectStore) => getOrInsert(views, store, () => createView(store));
+  const locations = options.locations.map((location) => ({
+    ...location,
+    store: view(location.store),
+    objects: view(location.objects),
+  }));
+  await protectExistingData({ ...options, locations });
+  return { ...options, locations };
 }
 
 type IndexPlace = Pick<IndexLocation, "objects" | "store" | "prefix">;

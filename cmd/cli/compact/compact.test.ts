@@ -51,11 +51,15 @@ test("compact applies retention, requires --confirm to shorten it, and reports w
 
     await writeFile(file, buildConfig(cwd, { period: "72h" }));
     // Retention of 72 hours removes only the line that is 100 hours old.
-    const dryRun = await compact("--dry-run", "--output", "jsonl");
+    const dryRun = await compact("--dry-run", "--confirm", "--output", "jsonl");
     assert.equal(dryRun.code, 0, dryRun.stderr);
     assert.equal(JSON.parse(dryRun.stdout).retention.losses.total.lines, 1);
     assert.equal((await remainingLines()).length, 3);
-    assert.equal((await compact()).code, 4, "the first period needs a confirmation too");
+    for (const flags of [["--dry-run"], []]) {
+      const { code, stdout } = await compact(...flags);
+      assert.equal(code, 4, "the first period needs a confirmation too");
+      assert.match(stdout, /retention: 1 line, .* would be removed with --confirm/);
+    }
     assert.equal((await remainingLines()).length, 3);
     const applied = await compact("--confirm");
     assert.equal(applied.code, 0, applied.stderr);

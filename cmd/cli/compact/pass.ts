@@ -30,7 +30,7 @@ import {
 } from "../../server/compactor/deletes.ts";
 import { createCliFlushBarrier } from "../../server/compactor/flush-barrier.ts";
 import { buildCheckedSettings } from "../../server/config.ts";
-import { protectExistingData } from "../../stores/bucket-origin.ts";
+import { protectExistingData, protectForDryRun } from "../../stores/bucket-origin.ts";
 import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
 import { createServerBuckets, openWritableBuckets } from "../../stores/open-buckets.ts";
 import { createCliSegmentSettings } from "../../stores/segment-settings.ts";
@@ -155,7 +155,9 @@ async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise
   };
   // The engine does not know the memory limit, and would let garbage exceed it.
   watchLimit(signal, memoryLimit(), undefined, anonymousMemory);
-  const report = options.dryRun ? await runPass(options) : await runWithLease(options, runPass);
+  const report = options.dryRun
+    ? await runPass(await protectForDryRun(options))
+    : await runWithLease(options, runPass);
   if (showsProgress) process.stderr.write(CLEAR_LINE);
   if (report === undefined) return EXIT_LEASE_HELD;
   const formatReport = flags.text("output") === "jsonl" ? formatJsonReport : formatTextReport;
