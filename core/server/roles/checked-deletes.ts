@@ -5,6 +5,7 @@
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { decodeVersionedJson, encodeVersionedJson } from "../../lib/bytes/versioned-json.ts";
+import { type MemoryReservation, unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -12,17 +13,20 @@ import type { WalDisk } from "../../ports/wal-disk.ts";
 import { readSmallFile, replaceSmallFile } from "../../storage/wal/small-files.ts";
 
 const FILE = "checked-deletes.json";
+const HASH_BYTES = 40;
 
 export class CheckedDeletes {
   /** False until all applied requests have been added once. */
   isComplete = false;
   readonly #disk: WalDisk | undefined;
   readonly #logger: Logger;
+  readonly #memory: MemoryReservation;
   readonly #lock = new Semaphore(1);
   #hashes = new Set<number>();
   #savedCount: number | undefined;
 
-  constructor(disk: WalDisk | undefined, logger: Logger) {
+  constructor(disk: WalDisk | undefined, logger: Logger, memory = unlimitedMemory()) {
+    this.#memory = memory;
     this.#disk = disk;
     this.#logger = logger;
   }
@@ -55,6 +59,7 @@ export class CheckedDeletes {
   /** A failed write is only logged, and repeated by the next call. */
   add(requests: readonly DeleteRequest[]): Promise<void> {
     for (const request of requests) this.#hashes.add(hashRequest(request));
+    this.#memory.resize(HASH_BYTES * this.#hashes.size);
     return this.#lock.run(async () => {
       const hashes = [...this.#hashes];
       if (!this.isComplete || !this.#disk || hashes.length === this.#savedCount) return;

@@ -64,7 +64,8 @@ export class MissedDeletes {
   constructor(context: RoleContext, ports: MissedDeletesPorts) {
     this.#context = context;
     this.#ports = ports;
-    this.#checked = new CheckedDeletes(ports.disk, context.logger);
+    const memory = context.memory.holder("chunks").createReservation();
+    this.#checked = new CheckedDeletes(ports.disk, context.logger, memory);
   }
 
   /** Call it before the replay. `writtenMs` is when the previous process last wrote to the WAL. */

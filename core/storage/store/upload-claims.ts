@@ -25,6 +25,8 @@ interface Claim {
   /** Its chunks that are not uploaded yet. */
   readonly pending: Set<string>;
   readonly written: Promise<void>;
+  /** Whether an index upload has found it with pending chunks. */
+  isStale?: boolean;
 }
 
 export class UploadClaims {
@@ -56,9 +58,20 @@ export class UploadClaims {
     this.#byPendingChunk.delete(name);
   }
 
-  /** Runs the upload of the index of all chunks uploaded so far, and then gives up their claims. */
+  /**
+   * Runs the upload of the index of all chunks uploaded so far, and then gives up their claims. A claim
+   * whose uploads have failed stays only in the store, so that memory holds those of two rounds at most.
+   */
   async releaseAfter(uploadIndex: () => Promise<void>): Promise<void> {
     const claims = [...this.#held].filter(({ pending }) => pending.size === 0);
+    for (const claim of this.#held) {
+      if (claim.pending.size === 0) continue;
+      if (claim.isStale) {
+        this.#held.delete(claim);
+        for (const name of claim.pending) this.#byPendingChunk.delete(name);
+      }
+      claim.isStale = true;
+    }
     await uploadIndex();
     await mapConcurrent(claims, CONCURRENT_DELETES, async (claim) => {
       this.#held.delete(claim);
