@@ -70,16 +70,13 @@ export interface RowGroup {
   metadataNames(access: IndexAccess): Promise<readonly string[] | undefined>;
   /**
    * Returns the column of a metadata name, or undefined if no row has it. A row that has it twice
-   * gets the code UNKNOWN. If `rows` is given, the codes of other rows may be left ABSENT.
+   * gets the code UNKNOWN.
    */
-  metadata(name: string, access: IndexAccess, rows?: Uint32Array): Promise<Column | undefined>;
+  metadata(name: string, access: IndexAccess): Promise<Column | undefined>;
   jsonShapes(access: IndexAccess): Promise<Shapes<JsonShape>>;
   logfmtShapes(access: IndexAccess): Promise<Shapes<LogfmtShape>>;
-  /**
-   * The column that a shape refers to. Defined only for rows whose shape has the field, and which
-   * are in `rows` if that is given.
-   */
-  field(column: number, access: IndexAccess, rows?: Uint32Array): Promise<Column>;
+  /** The column that a shape refers to. Defined only for rows whose shape has the field. */
+  field(column: number, access: IndexAccess): Promise<Column>;
   /**
    * Finds the rows whose line contains a non-empty literal. With `ignoreCase`, the literal must be
    * lower-case ASCII; `certain` then folds only ASCII letters, while `possible` also accepts U+212A

@@ -63,13 +63,8 @@ const UNIQUE_SCORE = 1024;
 const REPEAT_PENALTY = 32;
 const SAMPLE_INTERVAL = 32;
 
-/** Values up to this size are always interned, and an in-memory column always keeps them. */
+/** Values up to this size are always interned. */
 const MAX_SHORT_VALUE_BYTES = MAX_AVERAGE_VALUE_BYTES;
-/**
- * An in-memory column drops its long values if at least this share of them is unique. That is more
- * lenient than the stored budget, because values may repeat only once row groups are merged.
- */
-const UNIQUE_SHARE = 0.9;
 
 /** The values of a column, without its rows. */
 export type ValueDictionary = Omit<Column, "codes">;
@@ -172,47 +167,6 @@ export class ColumnBuilder {
     }
   }
 
-  /** Ends the build of an in-memory column. Returns its dictionary and the code of each added ID. */
-  pack(mayDropValues: boolean): { dictionary: ValueDictionary; codes: Int32Array } {
-    const { values } = this;
-    const isDropped = mayDropValues ? this.#findUniqueLongValues() : undefined;
-    const codeById = new Int32Array(values.count).fill(UNKNOWN);
-    const offsets = new Uint32Array(FIRST_VALUE + values.count + 1);
-    const text = new ByteWriter(values.offsets[values.count]!);
-    let nextCode = FIRST_VALUE;
-    for (let id = 0; id < values.count; id++) {
-      if (isDropped?.[id] === 1) continue;
-      writeValue(text, values, id);
-      codeById[id] = nextCode++;
-      offsets[nextCode] = text.size;
-    }
-    const dictionary = { text: text.take(), offsets: offsets.slice(0, nextCode + 1) };
-    const codes = idsToCodes(this.ids.view(), codeById);
-    this.ids.release();
-    this.rows.release();
-    return { dictionary, codes };
-  }
-
-  /** Flags the long values that occur once. Returns undefined if they are worth keeping. */
-  #findUniqueLongValues(): Uint8Array | undefined {
-    const { values } = this;
-    const counts = countIds(this.ids.view(), values.count);
-    const isUnique = new Uint8Array(values.count);
-    let longRows = 0;
-    let uniqueRows = 0;
-    let uniqueBytes = 0;
-    for (let id = 0; id < values.count; id++) {
-      if (valueCost(values, id) <= MAX_SHORT_VALUE_BYTES) continue;
-      longRows += counts[id]!;
-      if (counts[id]! > 1) continue;
-      isUnique[id] = 1;
-      uniqueRows++;
-      uniqueBytes += values.size(id);
-    }
-    const isWorthKeeping = uniqueBytes <= ALLOWANCE_BYTES || uniqueRows < UNIQUE_SHARE * longRows;
-    return isWorthKeeping ? undefined : isUnique;
-  }
-
   /** Encodes the column, given the result of `selectIdsWithinBudget`. */
   encode(ids: Int32Array): Uint8Array[] {
     const counts = countIds(ids, this.values.count);
@@ -251,7 +205,7 @@ export class ColumnBuilder {
 
 const NOT_INTERNED = -2;
 
-/** Adds values of a packed column to a builder, interning each distinct one only once. */
+/** Adds values of a stored column to a builder, interning each distinct one only once. */
 export class ValueCopier {
   readonly #source: ValueDictionary;
   readonly #sourceView: DataView;

@@ -2,6 +2,7 @@
  * Tests that the index builders' WebAssembly tokenizers (kernels) give the same results as their
  * TypeScript fallbacks, and the fields of the stages. A kernel of `null` selects the fallbacks.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";
@@ -12,6 +13,7 @@ import { FIRST_VALUE, UNKNOWN } from "../../ports/chunk-index.ts";
 import { Random } from "../../sim/random.ts";
 import { identityOrder, pickRows } from "../chunk/sort.ts";
 import { joinPlanes } from "./byte-planes.ts";
+import { decodeColumn } from "./column.ts";
 import { findRowKeys, SCHEMES, type Scheme } from "./id-keys.ts";
 import { getLineKernel, LIST_ITEMS, type LineKernel } from "./line-kernel.ts";
 import { LineParser } from "./line-parser.ts";
@@ -50,7 +52,7 @@ function parse(blocks: readonly Block[], kernel: LineKernel | null) {
   const parsers = [new LineParser(kernel), new LineParser(kernel)];
   for (const [index, block] of blocks.entries())
     parsers[index % 2]!.parseRows(block, 0, block.rows);
-  return parsers.map((parser) => parser.terms.pack(Number.POSITIVE_INFINITY));
+  return parsers.map((parser) => parser.terms.finish(Number.POSITIVE_INFINITY));
 }
 
 function listKeys(scheme: Scheme, block: Block, kernel: LineKernel | null): string[] {
@@ -144,23 +146,29 @@ test("a stream that makes up sets of keys leaves shapes for regular lines", () =
   );
   const parser = new LineParser();
   parser.parseRows(blockOf(toEntries([...varying, ...times(100, (row) => `a=${row}`)])), 0, 3100);
-  const { codes } = parser.logfmt.shapes.pack();
+  const { codes } = decodeShapes(parser.logfmt.shapes.encode(), 3100);
   assert.equal(codes[2999], 0);
   assert.ok(!codes.includes(0, 3003));
 });
 
-test("an array that is copied from a segment without its column has an unknown value", async () => {
-  const block = blockOf(toEntries(['{"a":[1]}']));
-  const [first, second] = [new LineParser(), new LineParser()];
-  first.parseRows(block, 0, 1);
-  const parsed = await first.pack(100, () => {});
-  const json = {
-    ...parsed.json,
-    fields: [{ ...parsed.json.fields[0]!, column: -1 }],
-    dictionaries: [undefined],
-    values: { ...parsed.json.values, items: Uint8Array.of(0) },
+test("an array that is copied from a segment without its column has an unknown value", () => {
+  const empty = { variants: [], fields: [], shapes: [], dictionaries: [], codes: Uint8Array.of(0) };
+  const noItems = { items: new Uint8Array(0), ends: Int32Array.of(0) };
+  const parser = new LineParser();
+  const source = {
+    terms: { text: "", ends: new Uint32Array(0), rowTerms: noItems },
+    logfmt: { ...empty, values: noItems },
+    json: {
+      ...empty,
+      fields: [{ path: ["a"], type: "array", column: -1 } as const],
+      shapes: [[0, 0]],
+      codes: Uint8Array.of(1),
+      values: { items: Uint8Array.of(0), ends: Int32Array.of(1) },
+    },
   };
-  second.copyRows({ ...parsed, json }, 0, 1);
-  second.parseRows(block, 0, 1);
-  assert.deepEqual([...second.json.shapes.pack().values.items], [UNKNOWN, FIRST_VALUE]);
+  parser.copyRows(source, 0, 1);
+  parser.parseRows(blockOf(toEntries(['{"a":[1]}'])), 0, 1);
+  const column = parser.fields.builders[0]!;
+  const { codes } = decodeColumn(column.encode(column.selectIdsWithinBudget([2])), 2);
+  assert.deepEqual([...codes], [UNKNOWN, FIRST_VALUE]);
 });

@@ -1,8 +1,7 @@
 /**
  * Parses log lines for indexing: it finds each line's search terms and its JSON and logfmt fields.
  * One `LineParser` handles one batch of lines (a row group). Add lines with `parseRows`, or with
- * `copyRows` if an earlier parser has seen them. Copying lets the index be merged and stored
- * without parsing any line twice.
+ * `copyRows` from a stored segment, which lets segments be merged without parsing their lines again.
  */
 import { toDataView } from "../../lib/bytes/copy.ts";
 import type { Block } from "../../model/block.ts";
@@ -18,9 +17,8 @@ import { type ParsedTerms, TermIndexBuilder } from "./term-index-builder.ts";
 /** Awaited between steps of a few milliseconds, so that other work on the thread can run. */
 export type Pause = () => Promise<void> | void;
 
-/** The result of a parser. It is immutable plain data, which can be sent to another thread. */
+/** The terms and fields of a stored row group, by row. */
 export interface ParsedLines {
-  readonly rows: number;
   readonly terms: ParsedTerms;
   readonly json: ParsedFields<JsonShape>;
   readonly logfmt: ParsedFields<LogfmtShape>;
@@ -77,7 +75,7 @@ export class LineParser {
     }
   }
 
-  /** Appends the rows [first, end) of another parser's result. */
+  /** Appends the rows [first, end) of a stored row group. */
   copyRows(source: ParsedLines, first: number, end: number): void {
     const copiers = getOrInsert(this.#copiers, source, () => [
       this.terms.createCopier(source.terms),
@@ -85,15 +83,5 @@ export class LineParser {
       this.logfmt.createCopier(source.logfmt),
     ]);
     for (const copy of copiers) copy(first, end);
-  }
-
-  /** Returns the result. `lineBytes`, the size of all lines, determines the size limits. */
-  async pack(lineBytes: number, pause: Pause): Promise<ParsedLines> {
-    const terms = this.terms.pack(lineBytes);
-    await pause();
-    const json = this.json.shapes.pack();
-    await pause();
-    const logfmt = this.logfmt.shapes.pack();
-    return { rows: json.codes.length, terms, json, logfmt };
   }
 }

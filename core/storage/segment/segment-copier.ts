@@ -25,7 +25,7 @@ import {
 import { decodeIdPage, SLOT_BITS } from "./id-pages.ts";
 import type { ParsedLines, Pause } from "./line-parser.ts";
 import { appendPostings } from "./postings.ts";
-import { packRowLists, type RowLists, toCodes } from "./row-lists.ts";
+import { type RowLists, toCodes } from "./row-lists.ts";
 import { decodeParts } from "./section-codec.ts";
 import { type AnyShape, type ParsedFields, parseStoredShapes } from "./shapes.ts";
 import { decodeDictionary } from "./term-index.ts";
@@ -142,7 +142,6 @@ export class SegmentCopier {
       timestamps: { baseMs, offsets: sumPlanes(await this.#readParts(entry.timestamps), 0, rows) },
       lengths: joinPlanes(await this.#readParts(entry.lengths), 0, rows),
       lines: {
-        rows,
         terms: await this.#unpackTerms(entry),
         json: await this.#unpackFields(entry.json, entry),
         logfmt: await this.#unpackFields(entry.logfmt, entry),
@@ -173,7 +172,7 @@ export class SegmentCopier {
     const byRow = groupItems(terms.view(), termRows.view(), rows);
     terms.release();
     termRows.release();
-    return { text, ends, rowTerms: packRowLists(toCodes(byRow.items), byRow.ends), markers };
+    return { text, ends, rowTerms: { items: toCodes(byRow.items), ends: byRow.ends } };
   }
 
   async #unpackFields<Shape extends AnyShape>(
@@ -223,7 +222,7 @@ function listValuesByRow(
     }
     rowEnds[row] = items.length;
   }
-  const lists = packRowLists(toCodes(items.view()), rowEnds);
+  const lists = { items: toCodes(items.view()), ends: rowEnds };
   items.release();
   return lists;
 }

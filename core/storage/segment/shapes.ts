@@ -15,16 +15,13 @@ import type { Codes, Shapes } from "../../ports/chunk-index.ts";
 import { joinPlanes, splitPlanes } from "./byte-planes.ts";
 import { unknownColumn } from "./column.ts";
 import { ColumnBuilder, ValueCopier, type ValueDictionary } from "./column-builder.ts";
-import { listStart, packRowLists, type RowCopier, type RowLists, toCodes } from "./row-lists.ts";
+import type { RowCopier, RowLists } from "./row-lists.ts";
 import { NO_SHAPE_CODE, ShapeTable } from "./shape-table.ts";
 
 /** Limits per row group and parser. A line that would exceed one has no shape. */
 export const MAX_KEYS = 4096;
 export const MAX_KEY_BYTES = 256;
 const MAX_LINE_FIELDS = 1024;
-
-/** Fewer rows than this are too few to tell whether a field's values are unique. */
-const MIN_ROWS_TO_DROP_VALUES = 8192;
 
 /** What a parser passes to `endRow` in place of a variant if the line has no shape. */
 export const NO_SHAPE = -1;
@@ -65,7 +62,7 @@ interface StoredShapes {
   readonly columnsWithEmptyValues?: readonly number[];
 }
 
-/** The shapes and values of an in-memory row group. */
+/** The shapes and values of a row group that is being copied. */
 export interface ParsedFields<Shape extends AnyShape> extends StoredShapes {
   readonly fields: readonly Shape["fields"][number][];
   /** The shape code of each row. */
@@ -86,7 +83,7 @@ const NO_SHAPE_COPIER: ShapeCopier = { code: NO_SHAPE_CODE, values: [] };
 
 /**
  * A parser calls `defineField` once for each distinct field. For each line it calls `addField` per
- * value, and then `endRow`. The result comes from `encode` for storage, or `pack` for memory.
+ * value, and then `endRow`. The result comes from `encode`.
  */
 export class ShapesBuilder<Shape extends AnyShape> {
   readonly #columns: FieldColumns;
@@ -194,12 +191,11 @@ export class ShapesBuilder<Shape extends AnyShape> {
     };
     const shapeCopiers = [NO_SHAPE_COPIER, ...source.shapes.map(() => undefined)];
     return (first, end) => {
-      let start = listStart(source.values, first);
+      const { items, ends } = source.values;
       for (let row = first; row < end; row++) {
         const sourceCode = source.codes[row]!;
         shapeCopiers[sourceCode] ??= createShapeCopier(sourceCode);
-        this.#copyRow(shapeCopiers[sourceCode], source.values.items, start);
-        start += source.values.counts[row]!;
+        this.#copyRow(shapeCopiers[sourceCode], items, ends[row - 1] ?? 0);
       }
     };
   }
@@ -209,52 +205,6 @@ export class ShapesBuilder<Shape extends AnyShape> {
     for (let slot = 0; slot < values.length; slot++)
       values[slot]?.add(row, valueCodes[start + slot]!);
     this.#codes.push(code);
-  }
-
-  /** Returns the shapes and values for an in-memory row group, whose codes fit in 16 bits. */
-  pack(): ParsedFields<Shape> {
-    const mayDropValues = this.row >= MIN_ROWS_TO_DROP_VALUES;
-    const columns = this.#fieldColumns.map((column) => column?.pack(mayDropValues));
-    const fitsInBytes = columns.every((column) => (column?.dictionary.offsets.length ?? 0) <= 256);
-    return {
-      variants: this.#variants,
-      fields: this.#fields,
-      shapes: this.#table.shapes,
-      columnsWithEmptyValues: this.#listColumnsWithEmptyValues(),
-      unorderedCodes: this.#table.unorderedCodes,
-      codes: toCodes(this.#codes.view()),
-      values: this.#listValuesByRow(
-        columns.map((column) => column?.codes),
-        fitsInBytes,
-      ),
-      dictionaries: columns.map((column) => column?.dictionary),
-    };
-  }
-
-  /** `codesByField` has the column codes of each field, in row order. */
-  #listValuesByRow(
-    codesByField: readonly (Int32Array | undefined)[],
-    fitsInBytes: boolean,
-  ): RowLists {
-    const fieldsByShape = [[], ...this.#table.shapes.map((shape) => shape.slice(1))];
-    const shapeCodes = this.#codes.view();
-    let total = 0;
-    for (let row = 0; row < shapeCodes.length; row++)
-      total += fieldsByShape[shapeCodes[row]!]!.length;
-    const items = fitsInBytes ? new Uint8Array(total) : new Uint16Array(total);
-    const rowEnds = new Int32Array(shapeCodes.length);
-    const nextByField = new Int32Array(codesByField.length);
-    let position = 0;
-    for (let row = 0; row < shapeCodes.length; row++) {
-      const fields = fieldsByShape[shapeCodes[row]!]!;
-      for (let slot = 0; slot < fields.length; slot++, position++) {
-        const field = fields[slot]!;
-        const codes = codesByField[field];
-        if (codes !== undefined) items[position] = codes[nextByField[field]!++]!;
-      }
-      rowEnds[row] = position;
-    }
-    return packRowLists(items, rowEnds);
   }
 
   #listColumnsWithEmptyValues(): number[] {

@@ -12,7 +12,7 @@ import { hexValue } from "../../lib/bytes/ascii.ts";
 import { growArray, toDataView } from "../../lib/bytes/copy.ts";
 import { IntList } from "../../lib/bytes/int-list.ts";
 import { release } from "../../lib/bytes/release.ts";
-import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { matchesAt } from "../../logql/stages/find-bytes.ts";
 import {
@@ -36,7 +36,7 @@ import {
   UNRESOLVED,
 } from "./line-kernel.ts";
 import { PostingsEncoder } from "./postings.ts";
-import { listStart, packRowLists, type RowCopier, type RowLists, toCodes } from "./row-lists.ts";
+import type { RowCopier, RowLists } from "./row-lists.ts";
 import {
   addGrams,
   FILTER_GRAM,
@@ -53,12 +53,11 @@ import { TextBuffer } from "./text-buffer.ts";
 const DICTIONARY_SHARE = 1 / 32;
 const FILTER_SHARE = 1 / 32;
 const POSTINGS_SHARE = 1 / 8;
-/** The dictionary of an in-memory row group may be larger, because it is never downloaded. */
-const MEMORY_DICTIONARY_SHARE = 1 / 4;
 /**
- * Up to this size, so may that of a small stored group, for the sake of phrases. A merge cannot
- * restore split terms, although the larger group would have room for them.
+ * The dictionary of a small group may take this share, up to that size, for the sake of phrases. A
+ * merge cannot restore split terms, although the larger group would have room for them.
  */
+const SMALL_GROUP_DICTIONARY_SHARE = 1 / 4;
 const SMALL_GROUP_DICTIONARY_BYTES = 256 << 10;
 /** The dictionary and the postings may each exceed their share by this much. */
 const ALLOWANCE_BYTES = 32 << 10;
@@ -85,7 +84,7 @@ export interface EncodedTerms {
   readonly markers: number;
 }
 
-/** The terms of an in-memory row group. */
+/** The terms of a row group that is being copied. */
 export interface ParsedTerms {
   /** Every term, followed by a newline, with one character per byte. */
   readonly text: string;
@@ -93,8 +92,6 @@ export interface ParsedTerms {
   readonly ends: Uint32Array;
   /** The numbers of each row's terms. */
   readonly rowTerms: RowLists;
-  /** Bit m is set if marker m has rows. */
-  readonly markers: number;
 }
 
 export class TermIndexBuilder implements TermSink {
@@ -221,10 +218,10 @@ export class TermIndexBuilder implements TermSink {
       return this.#terms.intern(buffer.view, 0, end - start, 0);
     };
     return (first, end) => {
-      const { items, counts } = rowTerms;
-      let position = listStart(rowTerms, first);
+      const { items, ends: rowEnds } = rowTerms;
+      let position = rowEnds[first - 1] ?? 0;
       for (let row = first; row < end; row++) {
-        for (const listEnd = position + counts[row]!; position < listEnd; position++) {
+        for (const listEnd = rowEnds[row]!; position < listEnd; position++) {
           const term = items[position]!;
           if (idByTerm[term]! < 0) idByTerm[term] = intern(term);
           this.#addOccurrence(idByTerm[term]!);
@@ -243,32 +240,13 @@ export class TermIndexBuilder implements TermSink {
     return this.#rowCounts[MARKERS.dropped]! > 0;
   }
 
-  /** Ends the build of an in-memory row group. Past the budget, rare terms are dropped. */
-  pack(lineBytes: number): ParsedTerms {
-    const budget = ALLOWANCE_BYTES + MEMORY_DICTIONARY_SHARE * lineBytes;
-    const rareThreshold = this.#findRareThreshold(budget, Number.POSITIVE_INFINITY);
-    if (rareThreshold > 0)
-      this.#replaceRare(rareThreshold, () => this.#addOccurrence(MARKERS.dropped));
-    const { text, sizes, ids, markers } = this.#writeDictionary();
-    const ends = new Uint32Array(ids.length);
-    const termById = new Int32Array(this.#terms.count);
-    for (let term = 0, end = 0; term < ids.length; term++) {
-      end += sizes[term]!;
-      ends[term] = end;
-      termById[ids[term]!] = term;
-    }
-    let occurrences = this.#occurrences.view();
-    // IDs need renumbering only if some terms were left out.
-    if (ids.length < this.#terms.count) occurrences = occurrences.map((id) => termById[id]!);
-    const rowTerms = packRowLists(toCodes(occurrences), this.#rowEnds.view());
-    this.#occurrences.release();
-    return { text: fromUtf8(text), ends, rowTerms, markers };
-  }
-
-  /** Ends the build of a stored row group. The size of all its lines determines the budgets. */
+  /** Ends the build. The size of all its lines determines the budgets. */
   finish(lineBytes: number): EncodedTerms {
     let dictionaryBudget = ALLOWANCE_BYTES + DICTIONARY_SHARE * lineBytes;
-    const smallBudget = Math.min(SMALL_GROUP_DICTIONARY_BYTES, MEMORY_DICTIONARY_SHARE * lineBytes);
+    const smallBudget = Math.min(
+      SMALL_GROUP_DICTIONARY_BYTES,
+      SMALL_GROUP_DICTIONARY_SHARE * lineBytes,
+    );
     // Many terms of a single word are random text, which no group has room for.
     if (smallBudget > dictionaryBudget && this.#measureWords() <= dictionaryBudget / 2)
       dictionaryBudget = smallBudget;

@@ -44,21 +44,11 @@ export interface TermDictionary {
   lowerText?: string;
   /** The end offset of each term in `text`. */
   readonly ends: Uint32Array;
+  /** The location of each term's posting list: `page * PAGE_BYTES + offset`. */
+  readonly addresses: Uint32Array;
 }
 
-/** The rows of a group's terms, whether they are stored or in memory. */
-export interface TermPostings {
-  /** Bit m is set if marker m has rows. */
-  readonly markers: number;
-  /** Returns the rows that have one of the MARKERS. */
-  rowsWithMarker(marker: number, access: IndexAccess): Promise<RowSet>;
-  /** Returns the rows that have a term which contains the needle. */
-  rowsContaining(needle: Uint8Array, ignoreCase: boolean, access: IndexAccess): Promise<RowSet>;
-  /** Returns the rows in which `word` may be part of a rare word that the dictionary omits. */
-  rowsWithDroppedWord(word: Uint8Array, access: IndexAccess): Promise<RowSet>;
-}
-
-function hasMarker({ markers }: TermPostings, marker: number): boolean {
+function hasMarker({ markers }: StoredPostings, marker: number): boolean {
   return (markers & (1 << marker)) !== 0;
 }
 
@@ -66,10 +56,10 @@ function hasMarker({ markers }: TermPostings, marker: number): boolean {
 type SearchIds = (literal: Uint8Array, access: IndexAccess) => Promise<RowSet> | RowSet | undefined;
 
 export class TermIndex {
-  readonly #postings: TermPostings;
+  readonly #postings: StoredPostings;
   readonly #searchIds: SearchIds;
 
-  constructor(postings: TermPostings, searchIds: SearchIds) {
+  constructor(postings: StoredPostings, searchIds: SearchIds) {
     this.#postings = postings;
     this.#searchIds = searchIds;
   }
@@ -187,13 +177,9 @@ function dropShortWords(words: Uint8Array[]): Uint8Array[] {
   return longer.every(isHex) ? words : longer;
 }
 
-interface StoredDictionary extends TermDictionary {
-  /** The location of each term's posting list: `page * PAGE_BYTES + offset`. */
-  readonly addresses: Uint32Array;
-}
-
 /** Reads the dictionary and the posting lists of a stored row group. */
-export class StoredPostings implements TermPostings {
+export class StoredPostings {
+  /** Bit m is set if marker m has rows. */
   readonly markers: number;
   readonly #group: GroupEntry;
   readonly #sections: SectionReader;
@@ -210,7 +196,7 @@ export class StoredPostings implements TermPostings {
     return await this.#readPostings([addresses[marker]!], access);
   }
 
-  /** A Bloom filter of the omitted words may rule out all rows. */
+  /** Returns the rows in which `word` may be part of a rare word that the dictionary omits. */
   async rowsWithDroppedWord(word: Uint8Array, access: IndexAccess): Promise<RowSet> {
     const { gramFilter } = this.#group;
     if (gramFilter !== null && word.length >= FILTER_GRAM) {
@@ -220,6 +206,7 @@ export class StoredPostings implements TermPostings {
     return await this.rowsWithMarker(MARKERS.dropped, access);
   }
 
+  /** Returns the rows that have a term which contains the needle. */
   async rowsContaining(
     needle: Uint8Array,
     ignoreCase: boolean,
@@ -250,7 +237,7 @@ export class StoredPostings implements TermPostings {
     return bitmap;
   }
 
-  #loadDictionary(access: IndexAccess): Promise<StoredDictionary> {
+  #loadDictionary(access: IndexAccess): Promise<TermDictionary> {
     return this.#sections.readDecoded(this.#group.terms, access, (parts) => {
       const value = decodeDictionary(parts);
       // The size allows for a lower-case copy of the text and two 32-bit numbers per term.
@@ -259,7 +246,7 @@ export class StoredPostings implements TermPostings {
   }
 }
 
-export function decodeDictionary(parts: readonly Uint8Array[]): StoredDictionary {
+export function decodeDictionary(parts: readonly Uint8Array[]): TermDictionary {
   const ends = sumPlanes(parts, 1);
   return { text: fromUtf8(parts[0]!), ends, addresses: sumPlanes(parts, 1 + PLANES, ends.length) };
 }

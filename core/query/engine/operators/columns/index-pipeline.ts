@@ -131,7 +131,7 @@ export class IndexPipeline {
 
   async #loadArrayPath(number: number, { group, rows }: ColumnBatch): Promise<Column> {
     const { column, steps } = this.#arrayPaths[number - FIRST_ARRAY_PATH]!;
-    const arrays = await group.field(column, this.#context, rows);
+    const arrays = await group.field(column, this.#context);
     await this.#pacer.step();
     return readArrayPath(arrays, steps, rows, this.#context.search);
   }
@@ -152,7 +152,7 @@ export class IndexPipeline {
   }
 
   async #loadFields(batch: ColumnBatch) {
-    const { group, rows } = batch;
+    const { group } = batch;
     const context = this.#context;
     const loading = this.#parsers.map(async ({ kind, planShapes }) =>
       planShapes(await (kind === "json" ? group.jsonShapes(context) : group.logfmtShapes(context))),
@@ -165,7 +165,7 @@ export class IndexPipeline {
     const found = await Promise.all(
       numbers.map((column) =>
         column < FIRST_ARRAY_PATH
-          ? group.field(column, context, rows)
+          ? group.field(column, context)
           : this.#loadArrayPath(column, batch),
       ),
     );
@@ -184,13 +184,13 @@ function isMostlyUnknown(column: Column, rows: Uint32Array): boolean {
 /** Returns the metadata columns that the pipeline may read, or undefined if they are too many. */
 export async function loadMetadata(
   { metadataNames }: ColumnPipeline,
-  { group, rows }: ColumnBatch,
+  { group }: ColumnBatch,
   context: ScanContext,
 ): Promise<Map<string, Column> | undefined> {
   const names = metadataNames === "all" ? await group.metadataNames(context) : metadataNames;
   if (names === undefined || names.length > FAST_PATHS.columns.thresholds.maxColumns)
     return undefined;
-  const found = await Promise.all(names.map((name) => group.metadata(name, context, rows)));
+  const found = await Promise.all(names.map((name) => group.metadata(name, context)));
   const columns = new Map<string, Column>();
   for (const [index, name] of names.entries())
     if (found[index] !== undefined && name !== "") columns.set(name, found[index]);
