@@ -30,36 +30,19 @@ export function firstRowAt(lanes: Uint32Array, rows: number, time: bigint): numb
   if (time > MAX_TIME) return rows;
   if (time < MIN_TIME) return 0;
   TARGET_TIME[0] = time;
-  return firstRowBeyond(lanes, rows, -1);
-}
-
-/**
- * Returns the first row with a later timestamp than `row` in an ascending column, or `rows` if
- * there is none.
- */
-export function firstRowAfter(lanes: Uint32Array, rows: number, row: number): number {
-  TARGET[0] = lanes[2 * row]!;
-  TARGET[1] = lanes[2 * row + 1]!;
-  return firstRowBeyond(lanes, rows, 0);
+  let low = 0;
+  let high = rows;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (compareTimes(lanes, middle, TARGET, 0) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 /** Scratch space for the timestamp being searched for. */
 const TARGET_TIME = new BigInt64Array(1);
 const TARGET = toLanes(TARGET_TIME);
-
-/**
- * Returns the first row at or after TARGET if `order` is -1, or strictly after TARGET if it is 0.
- */
-function firstRowBeyond(lanes: Uint32Array, rows: number, order: -1 | 0): number {
-  let low = 0;
-  let high = rows;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (compareTimes(lanes, middle, TARGET, 0) <= order) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
 
 const MAX_TIME = 2n ** 63n - 1n;
 const MIN_TIME = -(2n ** 63n);

@@ -10,15 +10,12 @@ const ENCODER = new TextEncoder();
 const MAX_SHORT_TEXT = 64;
 /** The longest string with a length of one byte. */
 const MAX_SHORT_STRING = 127;
-const MAX_CACHED_PREFIXES = 1024;
 
 const MAX_EXACT = BigInt(Number.MAX_SAFE_INTEGER);
 
 export class ByteWriter {
   #bytes: Uint8Array<ArrayBuffer>;
   #lazyView: DataView<ArrayBuffer> | undefined;
-  /** The views that `copyTo` has needed, by their size. */
-  #prefixes: (Uint8Array | undefined)[] | undefined;
   #offset = 0;
 
   constructor(capacity = 256) {
@@ -201,13 +198,6 @@ export class ByteWriter {
     return this.#bytes.slice(0, this.#offset);
   }
 
-  /** For a writer that is reused for many short outputs, whose views cost more than copying them. */
-  copyTo(target: Uint8Array, position: number): void {
-    const size = this.#offset;
-    const prefixes = (this.#prefixes ??= new Array(MAX_CACHED_PREFIXES).fill(undefined));
-    target.set(size < prefixes.length ? (prefixes[size] ??= this.view()) : this.view(), position);
-  }
-
   /** Discards the output from an offset on. */
   truncate(size: number): void {
     this.#offset = size;
@@ -229,7 +219,6 @@ export class ByteWriter {
       larger.set(this.#bytes);
       this.#bytes = larger;
       this.#lazyView = undefined;
-      this.#prefixes = undefined;
     }
     this.#offset = end;
     return offset;
