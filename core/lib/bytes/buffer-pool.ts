@@ -4,19 +4,21 @@
  *
  * Each buffer has one owner, who returns it to the pool.
  */
-import { FreeList } from "./free-list.ts";
 import { release } from "./release.ts";
 
 /** Smaller buffers are cheaper to allocate than to look up; larger ones are too rare to retain. */
 const MIN_SIZE = 32 << 10;
 const MAX_SIZE = 2 << 20;
 const MAX_POOL_BYTES = 6 << 20;
+/** The number of sizes between two powers of two. Rounding up lets similar sizes reuse a buffer. */
+const SIZE_CLASSES = 8;
+/** A buffer may be held for long, so it is at most this many times the requested size. */
+const MAX_OVERSIZE_RATIO = 1.25;
 
-const pool = new FreeList({
-  allocate: (size) => new ArrayBuffer(size),
-  getMaxBytes: () => MAX_POOL_BYTES,
-});
-
+/** The most recently returned buffer is last. */
+const free: ArrayBufferLike[] = [];
+let freeBytes = 0;
+let wasTaken = false;
 const inUse = new WeakSet<ArrayBufferLike>();
 
 /**
@@ -25,7 +27,13 @@ const inUse = new WeakSet<ArrayBufferLike>();
  */
 export function takeBuffer(size: number): Uint8Array {
   if (size < MIN_SIZE || size > MAX_SIZE) return new Uint8Array(size);
-  const buffer = pool.take(size);
+  wasTaken = true;
+  const index = free.findLastIndex(
+    ({ byteLength }) => byteLength >= size && byteLength <= MAX_OVERSIZE_RATIO * size,
+  );
+  // `31 - clz32(size)` is floor(log2(size)).
+  const step = 2 ** (31 - Math.clz32(size)) / SIZE_CLASSES;
+  const buffer = index >= 0 ? remove(index) : new ArrayBuffer(Math.ceil(size / step) * step);
   inUse.add(buffer);
   return new Uint8Array(buffer);
 }
@@ -36,16 +44,31 @@ export function takeBuffer(size: number): Uint8Array {
  */
 export function returnBuffer(bytes: Uint8Array): void {
   const { buffer } = bytes;
-  if (inUse.delete(buffer)) pool.put(buffer);
-  else if (!pool.has(buffer)) release(bytes);
+  if (inUse.delete(buffer)) {
+    free.push(buffer);
+    freeBytes += buffer.byteLength;
+    shrink(MAX_POOL_BYTES);
+  } else if (!free.includes(buffer)) release(bytes);
 }
 
 /** Empties the pool, for when memory is short. */
 export function releasePooledBuffers(): void {
-  pool.clear();
+  shrink(0);
 }
 
 /** Call periodically. It empties the pool if it has not been used since the previous call. */
 export function releaseIdleBuffers(): void {
-  pool.releaseIfIdle();
+  if (!wasTaken) shrink(0);
+  wasTaken = false;
+}
+
+/** Releases the oldest buffers. */
+function shrink(maxBytes: number): void {
+  while (freeBytes > maxBytes) release(new Uint8Array(remove(0)));
+}
+
+function remove(index: number): ArrayBufferLike {
+  const buffer = free.splice(index, 1)[0]!;
+  freeBytes -= buffer.byteLength;
+  return buffer;
 }
