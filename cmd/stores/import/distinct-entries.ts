@@ -5,9 +5,11 @@
  *
  * The result depends only on the input, so importing the same files again adds nothing.
  */
+
 import { closeSync, readSync, writeFileSync } from "node:fs";
 import { openUnnamedFile } from "../../../adapters/disk/unnamed-file.ts";
 import { crc32c } from "../../../core/lib/bytes/crc32c.ts";
+import { lowerBound } from "../../../core/lib/bytes/lower-bound.ts";
 import { utf8 } from "../../../core/lib/bytes/text.ts";
 import { toLanes } from "../../../core/lib/bytes/timestamp-lanes.ts";
 import { labelsKey } from "../../../core/lib/labels/labels.ts";
@@ -208,14 +210,7 @@ function computeKey(time: bigint, hash: number): number {
 }
 
 function contains(sorted: Float64Array, key: number): boolean {
-  let low = 0;
-  let high = sorted.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (sorted[middle]! < key) low = middle + 1;
-    else high = middle;
-  }
-  return sorted[low] === key;
+  return sorted[lowerBound(sorted, key, 0, sorted.length)] === key;
 }
 
 /** Holds pages in memory up to a limit, and the rest in a temporary file. */

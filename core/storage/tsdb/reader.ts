@@ -4,6 +4,7 @@
  * (the series that have one label value) are verified when they are read. See FORMAT.md.
  */
 
+import { lowerBound } from "../../lib/bytes/lower-bound.ts";
 import type { CompiledMatcher } from "../../lib/labels/matcher.ts";
 import { ByteWindow, type ReadableBytes } from "../../lib/spill/byte-window.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
@@ -12,7 +13,7 @@ import type { Labels } from "../../model/labels.ts";
 import { UNBOUNDED_WINDOW } from "./chunk-list.ts";
 import type { IndexVersion } from "./layout.ts";
 import { Postings } from "./postings.ts";
-import { lowerBound, RefSet, type Refs } from "./refs.ts";
+import { RefSet, type Refs } from "./refs.ts";
 import { readSection } from "./section.ts";
 import { select } from "./select.ts";
 import { SeriesCache } from "./series-cache.ts";
@@ -228,7 +229,7 @@ export class IndexReader<Bytes extends ReadableBytes = ReadableBytes> {
     // Version 1 uses byte offsets as references, so the fingerprint table cannot narrow the search.
     const bounds =
       this.version === 1 ? { from: 0, end: Infinity } : this.#fingerprints.bounds(range);
-    for (let index = lowerBound(refs, bounds.from); index < refs.length; index++) {
+    for (let index = lowerBound(refs, bounds.from, 0, refs.length); index < refs.length; index++) {
       if (refs[index]! >= bounds.end) return;
       cursor.seek(refs[index]!);
       if (cursor.fingerprint >= range.low && cursor.fingerprint <= range.high) yield cursor;

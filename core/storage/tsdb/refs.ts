@@ -2,7 +2,9 @@
  * Set operations on ascending lists of series references, the integers that identify series within
  * a TSDB index file.
  */
+
 import { truncateArray } from "../../lib/bytes/copy.ts";
+import { lowerBound } from "../../lib/bytes/lower-bound.ts";
 
 export type Refs = Uint32Array;
 
@@ -51,17 +53,6 @@ export function union(lists: readonly Refs[]): Refs {
   return truncateArray(all, count);
 }
 
-/** Returns the index of the first reference that is at least `target`, searching from `low`. */
-export function lowerBound(refs: Refs, target: number, low = 0): number {
-  let high = refs.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (refs[middle]! < target) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
-
 /** Calls `visit` for each of `refs`, saying whether it also occurs in `others`. */
 function forEachMembership(
   refs: Refs,
@@ -72,7 +63,7 @@ function forEachMembership(
   let position = 0;
   for (let index = 0; index < refs.length; index++) {
     const reference = refs[index]!;
-    if (useBinarySearch) position = lowerBound(others, reference, position);
+    if (useBinarySearch) position = lowerBound(others, reference, position, others.length);
     else while (position < others.length && others[position]! < reference) position++;
     visit(reference, others[position] === reference);
   }

@@ -3,6 +3,7 @@
  * order. Series refer to symbols by number. Strings are decoded on first use.
  */
 
+import { lowerBound } from "../../lib/bytes/lower-bound.ts";
 import { ByteWindow, type ReadableBytes } from "../../lib/spill/byte-window.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { IndexVersion } from "./layout.ts";
@@ -92,13 +93,7 @@ export class SymbolTable {
   /** Returns the number of the symbol at a file offset, or `count` if no symbol starts there. */
   #indexAt(offset: number): number {
     const target = offset - this.#base;
-    let low = 0;
-    let high = this.count;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#lengthOffsets[middle]! < target) low = middle + 1;
-      else high = middle;
-    }
+    const low = lowerBound(this.#lengthOffsets, target, 0, this.count);
     return this.#lengthOffsets[low] === target ? low : this.count;
   }
 }
