@@ -9,6 +9,7 @@ import type { LogExpr } from "../logql/syntax/ast.ts";
 import type { LineFilterStage } from "../logql/syntax/ast-stages.ts";
 import { withLiteralEmptyRegexes } from "../logql/syntax/empty-regex.ts";
 import { parseMatchAllLogQuery } from "../logql/syntax/parse.ts";
+import { wrapLine } from "../model/build-block.ts";
 import type { ByteSearch } from "../ports/byte-search.ts";
 import type { Entry } from "./entry.ts";
 import type { LabelSet } from "./label-set.ts";
@@ -70,10 +71,6 @@ function compilePipelinePredicate(query: LogExpr, search: ByteSearch): EntryPred
       stream = pipeline.forStream({ labels: createLabels(labels.labels), fingerprint: 0n });
       streams.set(labels, stream);
     }
-    const text = rawBytes(line);
-    const starts = Uint32Array.of(0);
-    const ends = Uint32Array.of(text.length);
-    const block = { rows: 1, times: BigInt64Array.of(time), text, starts, ends };
-    return stream.run(block, { first: 0, end: 1 }).rows.length > 0;
+    return stream.run(wrapLine(rawBytes(line), time), { first: 0, end: 1 }).rows.length > 0;
   };
 }

@@ -1,8 +1,9 @@
 /** Formats the chunk and index reports of `lokits compact inspect` as text and JSON. */
+
 import { fromUtf8 } from "../../../core/lib/bytes/text.ts";
 import { printLabels, toObject } from "../../../core/lib/labels/labels.ts";
 import type { Block } from "../../../core/model/block.ts";
-import type { Labels } from "../../../core/model/labels.ts";
+import { readRowMetadata } from "../../../core/model/build-block.ts";
 import { msToNs, printNanos } from "../../../core/model/time.ts";
 import type { ChunkReport } from "../../../core/storage/repair/inspect-chunk.ts";
 import type { IndexReport } from "../../../core/storage/repair/inspect-index.ts";
@@ -63,7 +64,7 @@ export function* formatBlockLines(
 ) {
   for (let row = 0; row < rows; row++) {
     const line = fromUtf8(text, starts[row]!, ends[row]!);
-    const rowMetadata: Labels = metadata === undefined ? [] : readRowMetadata(metadata, row);
+    const rowMetadata = metadata === undefined ? [] : readRowMetadata({ metadata }, row);
     const timestamp = printNanos(times[row]!);
     if (json)
       yield JSON.stringify({
@@ -74,21 +75,6 @@ export function* formatBlockLines(
     else
       yield `${timestamp} ${rowMetadata.length > 0 ? `${printLabels(rowMetadata)} ` : ""}${line}`;
   }
-}
-
-/**
- * Decodes one line's structured metadata. `pairs` holds alternating name and value indexes into
- * `symbols`, and `pairStarts[row]` is the row's first pair.
- */
-function readRowMetadata(
-  { symbols, pairStarts, pairs }: NonNullable<Block["metadata"]>,
-  row: number,
-): [string, string][] {
-  const rowMetadata: [string, string][] = [];
-  for (let pair = pairStarts[row]!; pair < pairStarts[row + 1]!; pair++) {
-    rowMetadata.push([symbols[pairs[2 * pair]!] ?? "", symbols[pairs[2 * pair + 1]!] ?? ""]);
-  }
-  return rowMetadata;
 }
 
 export function indexToJson({

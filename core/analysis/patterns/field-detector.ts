@@ -10,7 +10,8 @@ import { ERROR } from "../../logql/stages/error-labels.ts";
 import { compilePipeline, type Pipeline } from "../../logql/stages/pipeline.ts";
 import { nestedLabelName } from "../../logql/stages/sanitize.ts";
 import type { Stage } from "../../logql/syntax/ast-stages.ts";
-import type { Block, StreamId } from "../../model/block.ts";
+import type { StreamId } from "../../model/block.ts";
+import { wrapLine } from "../../model/build-block.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { ResultEntry, ResultStream } from "../../model/result.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
@@ -131,7 +132,7 @@ export class FieldDetector {
   #runParser(pipeline: Pipeline, line: string, labels: Labels): Map<string, string> | undefined {
     const result = pipeline
       .forStream(this.#getStream(labels))
-      .run(createBlock(line), { first: 0, end: 1 });
+      .run(wrapLine(utf8(line)), { first: 0, end: 1 });
     if (result.count === 0) return undefined;
     const { parsed } = result.labelsOf(0);
     return parsed.some(([name]) => name === ERROR) ? undefined : new Map(parsed);
@@ -160,17 +161,6 @@ function compileParser(stage: Stage, { search }: DetectorOptions): Pipeline {
     { kind: "log", matchers: [], stages: [stage] },
     { search, categorize: true },
   );
-}
-
-function createBlock(line: string): Block {
-  const text = utf8(line);
-  return {
-    rows: 1,
-    times: new BigInt64Array(1),
-    text,
-    starts: new Uint32Array(1),
-    ends: Uint32Array.of(text.length),
-  };
 }
 
 /** The same depth limit as `| json`. */

@@ -1,5 +1,7 @@
 /** Reads the fields of one line with the stages that a search uses, so that a client sees the same fields. */
+
 import { utf8 } from "../../lib/bytes/text.ts";
+import { wrapLine } from "../../model/build-block.ts";
 import type { Labels } from "../../model/labels.ts";
 import { BaseLabels } from "./base-labels.ts";
 import { JsonStage } from "./json.ts";
@@ -26,13 +28,7 @@ const row = new Row(
 /** Returns the fields in the order of the line. Those named like one of the labels are renamed. */
 export function readFields(line: string, labels: Labels): [name: string, value: string][] {
   if (names.trim()) for (const parser of parsers) parser.clearNameCache();
-  const text = utf8(line);
-  const bounds = { starts: Uint32Array.of(0), ends: Uint32Array.of(text.length) };
-  row.reset(
-    { rows: 1, times: new BigInt64Array(1), text, ...bounds },
-    0,
-    new BaseLabels(labels, names),
-  );
+  row.reset(wrapLine(utf8(line)), 0, new BaseLabels(labels, names));
   for (const parser of parsers) parser.run(row);
   const found = row.labels;
   return Array.from({ length: found.count }, (_, slot) => [

@@ -12,6 +12,7 @@ import { type RowRange, StageRunner } from "../../logql/stages/stage-runner.ts";
 import { withLiteralEmptyRegexes } from "../../logql/syntax/empty-regex.ts";
 import { parseLogQuery } from "../../logql/syntax/parse.ts";
 import type { Block } from "../../model/block.ts";
+import { wrapLine } from "../../model/build-block.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
@@ -62,15 +63,8 @@ export class RowMatcher {
   /** Returns false only if no row with this line can match, regardless of its metadata. */
   mayMatch(text: Uint8Array): boolean {
     if (!this.#hasOnlyLineFilters) return true;
-    const block = {
-      rows: 1,
-      times: new BigInt64Array(1),
-      text,
-      starts: Uint32Array.of(0),
-      ends: Uint32Array.of(text.length),
-    };
     let matches = false;
-    this.run(block, { first: 0, end: 1 }, () => {
+    this.run(wrapLine(text), { first: 0, end: 1 }, () => {
       matches = true;
     });
     return matches;

@@ -2,6 +2,7 @@
  * Converts a stored chunk to another tenant, encoding, format or time range, for the migration of a
  * bucket.
  */
+
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import type { Block } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
@@ -11,6 +12,7 @@ import { ChunkBuilder } from "../chunk/builder.ts";
 import type { WrittenFormat } from "../chunk/layout.ts";
 import { rowsWithin } from "../chunk/merge.ts";
 import { encodeObject } from "../chunk/object.ts";
+import { sliceRows } from "../chunk/replicas.ts";
 import { computeChunkRef, type OpenChunk, openBlock, openChunk } from "./open-chunk.ts";
 
 export interface ReencodeTarget {
@@ -89,29 +91,13 @@ async function readBlocksInRange(
   for (const meta of chunk.table.blocks) {
     if (meta.maxTime < from || meta.minTime >= to) continue;
     try {
-      const block = sliceByTime(await openBlock(chunk, meta, codecs), from, to);
-      if (block.rows > 0) keptBlocks.push(block);
+      const block = await openBlock(chunk, meta, codecs);
+      const { first, end } = rowsWithin(block, from, to);
+      if (end > first) keptBlocks.push(sliceRows(block, first, end));
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
       blockErrors.push(error.message);
     }
   }
   return { keptBlocks, blockErrors };
-}
-
-/** Returns the rows from `from` (inclusive) to `to` (exclusive), without copying them. */
-function sliceByTime(block: Block, from: bigint, to: bigint): Block {
-  const { times, starts, ends, metadata } = block;
-  const { first, end } = rowsWithin(block, from, to);
-  if (first === 0 && end === block.rows) return block;
-  return {
-    ...block,
-    rows: end - first,
-    times: times.subarray(first, end),
-    starts: starts.subarray(first, end),
-    ends: ends.subarray(first, end),
-    ...(metadata && {
-      metadata: { ...metadata, pairStarts: metadata.pairStarts.subarray(first, end + 1) },
-    }),
-  };
 }

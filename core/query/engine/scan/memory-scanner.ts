@@ -4,12 +4,14 @@
  * The functions below it build a single block or push.
  */
 
+import { utf8 } from "../../../lib/bytes/text.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { fingerprint } from "../../../lib/labels/fingerprint.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../../lib/labels/matcher.ts";
 import { compareBigInts } from "../../../model/bigints.ts";
 import type { Block, Entry, StreamId } from "../../../model/block.ts";
+import { buildBlock } from "../../../model/build-block.ts";
 import type { Labels } from "../../../model/labels.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
 import type { InMemoryBlock, Select, StreamSpans } from "../../../ports/log-source.ts";
@@ -98,33 +100,5 @@ export function toPushedStream(labels: Labels, entries: readonly Entry[]) {
 
 /** Builds a block from entries that are sorted by time. */
 export function blockOf(entries: readonly Entry[]): Block {
-  const lines = entries.map(({ line }) => new TextEncoder().encode(line));
-  const text = new Uint8Array(lines.reduce((size, line) => size + line.length, 0));
-  const starts = new Uint32Array(lines.length);
-  const ends = new Uint32Array(lines.length);
-  let offset = 0;
-  lines.forEach((line, row) => {
-    text.set(line, offset);
-    starts[row] = offset;
-    offset += line.length;
-    ends[row] = offset;
-  });
-  const block = {
-    rows: lines.length,
-    times: BigInt64Array.from(entries, ({ time }) => time),
-    text,
-    starts,
-    ends,
-  };
-  if (entries.every(({ metadata }) => metadata.length === 0)) return block;
-  const symbols = [...new Set(entries.flatMap(({ metadata }) => metadata.flat()))];
-  const indexes = new Map(symbols.map((text, index) => [text, index]));
-  const pairStarts = new Uint32Array(entries.length + 1);
-  entries.forEach(({ metadata }, row) => {
-    pairStarts[row + 1] = pairStarts[row]! + metadata.length;
-  });
-  const pairs = Uint32Array.from(
-    entries.flatMap(({ metadata }) => metadata.flat().map((text) => indexes.get(text)!)),
-  );
-  return { ...block, metadata: { symbols, pairStarts, pairs } };
+  return buildBlock(entries.map(({ line, ...entry }) => ({ ...entry, text: utf8(line) })));
 }

@@ -12,6 +12,7 @@ import type { MatchedRows } from "../../../logql/stages/matched-rows.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
 import type { Block, StreamBlock, StreamId } from "../../../model/block.ts";
+import { type BlockRow, buildBlock, readRowMetadata } from "../../../model/build-block.ts";
 import { getOrInsert } from "../../../model/maps.ts";
 import type { PushStream } from "../../../model/push.ts";
 import { newScanStats } from "../../../model/stats.ts";
@@ -191,7 +192,7 @@ export class SnapshotLines {
 export function* sendPage({ byPosition, end }: PageRows) {
   const batch = new RowBatch();
   for (const [position, rows] of byPosition)
-    yield* batch.add(position, toBlock(rows), Uint32Array.from(rows.keys()));
+    yield* batch.add(position, buildBlock(rows), Uint32Array.from(rows.keys()));
   if (byPosition.size > 0) yield batch.take();
   return { positions: new Set(byPosition.keys()), end };
 }
@@ -232,60 +233,26 @@ function clipStream(
 }
 
 /** A row that no longer depends on its block. */
-interface PageRow {
+interface PageRow extends BlockRow {
   readonly stream: StreamId;
-  readonly time: bigint;
-  readonly line: Uint8Array;
-  /** Alternating metadata names and values. */
-  readonly pairs: readonly string[];
 }
 
 const PAGE_ROWS: RowItems<PageRow> = {
   take: copyRow,
   size: sizeOfRow,
-  retainedSize: (row) => 2 * (ROW_OVERHEAD_BYTES + sizeOfRow(row)) - row.line.length,
+  retainedSize: (row) => 2 * (ROW_OVERHEAD_BYTES + sizeOfRow(row)) - row.text.length,
 };
 
 function copyRow(matched: MatchedRows, index: number, { stream, block }: StreamBlock): PageRow {
   const row = matched.rows[index]!;
-  const pairs: string[] = [];
-  if (block.metadata !== undefined) {
-    const { symbols, pairStarts, pairs: indexes } = block.metadata;
-    for (let pair = 2 * pairStarts[row]!; pair < 2 * pairStarts[row + 1]!; pair++)
-      pairs.push(symbols[indexes[pair]!] ?? "");
-  }
-  const line = block.text.slice(block.starts[row]!, block.ends[row]!);
-  return { stream, time: block.times[row]!, line, pairs };
+  const text = block.text.slice(block.starts[row]!, block.ends[row]!);
+  return { stream, time: block.times[row]!, text, metadata: readRowMetadata(block, row) };
 }
 
-function sizeOfRow({ line, pairs }: PageRow): number {
-  let bytes = ROW_OVERHEAD_BYTES + line.length;
-  for (const text of pairs) bytes += text.length;
+function sizeOfRow({ text, metadata }: PageRow): number {
+  let bytes = ROW_OVERHEAD_BYTES + text.length;
+  for (const [name, value] of metadata) bytes += name.length + value.length;
   return bytes;
-}
-
-function toBlock(rows: readonly PageRow[]): Block {
-  const times = new BigInt64Array(rows.length);
-  const starts = new Uint32Array(rows.length);
-  const ends = new Uint32Array(rows.length);
-  const pairStarts = new Uint32Array(rows.length + 1);
-  const text = new Uint8Array(rows.reduce((sum, { line }) => sum + line.length, 0));
-  const indexes = new Map<string, number>();
-  const pairs: number[] = [];
-  let offset = 0;
-  rows.forEach((row, index) => {
-    times[index] = row.time;
-    text.set(row.line, offset);
-    starts[index] = offset;
-    offset += row.line.length;
-    ends[index] = offset;
-    for (const symbol of row.pairs) pairs.push(getOrInsert(indexes, symbol, () => indexes.size));
-    pairStarts[index + 1] = pairs.length / 2;
-  });
-  const block = { rows: rows.length, times, text, starts, ends };
-  if (pairs.length === 0) return block;
-  const metadata = { symbols: [...indexes.keys()], pairStarts, pairs: new Uint32Array(pairs) };
-  return { ...block, metadata };
 }
 
 /** Collects rows into messages. */
