@@ -1,5 +1,6 @@
 /** The HTTP request helper that the fetch-based object store drivers share. */
 
+import { fromUtf8 } from "../../core/lib/bytes/text.ts";
 import type { Fetch } from "../../core/lib/net/transport.ts";
 import { readBody } from "../../core/storage/objstore/body.ts";
 import type { Attempt } from "../../core/storage/objstore/driver.ts";
@@ -64,4 +65,20 @@ function iterateChunks(stream: ReadableStream<Uint8Array>): AsyncIterable<Uint8A
     return: async () => ({ done: true, value: await reader.cancel().catch(() => undefined) }),
   };
   return { [Symbol.asyncIterator]: () => iterator };
+}
+
+/**
+ * Returns the response's XML, or throws if the closing tag of `name` is missing. A truncated
+ * listing would otherwise look like a shorter one.
+ */
+export function readCompleteXml({ bytes }: Pick<BufferedResponse, "bytes">, name: string): string {
+  const xml = fromUtf8(bytes);
+  if (xml.trimEnd().endsWith(`</${name}>`)) return xml;
+  const text = `${bytes.length} bytes are not a valid ${name}`;
+  throw new RemoteFailure("IncompleteBody", NO_RESPONSE, text);
+}
+
+export function parseModified(text: string | undefined): { modifiedMs?: number } {
+  const modifiedMs = Date.parse(text ?? "");
+  return Number.isNaN(modifiedMs) ? {} : { modifiedMs };
 }

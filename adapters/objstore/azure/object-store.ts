@@ -24,14 +24,9 @@ import type {
   UploadLocation,
   WriteResult,
 } from "../../../core/storage/objstore/driver.ts";
-import {
-  ABSENT,
-  codeForStatus,
-  NO_RESPONSE,
-  RemoteFailure,
-} from "../../../core/storage/objstore/failure.ts";
+import { ABSENT, codeForStatus, RemoteFailure } from "../../../core/storage/objstore/failure.ts";
 import { openRemote, type RemoteStoreDeps } from "../../../core/storage/objstore/open.ts";
-import { type BufferedResponse, request } from "../request.ts";
+import { type BufferedResponse, parseModified, readCompleteXml, request } from "../request.ts";
 import type { TokenSource } from "../token.ts";
 import { elements, elementText, escapeXml } from "../xml.ts";
 import { AccountKey } from "./sign.ts";
@@ -118,7 +113,10 @@ class AzureDriver implements StoreDriver {
       ...(delimiter !== undefined && { delimiter }),
       ...(token !== undefined && { marker: token }),
     };
-    const xml = readCompleteXml(await this.#send("GET", { bucket, key: "" }, attempt, { query }));
+    const xml = readCompleteXml(
+      await this.#send("GET", { bucket, key: "" }, attempt, { query }),
+      "EnumerationResults",
+    );
     const next = elementText(xml, "NextMarker");
     // An account with a hierarchical namespace lists its directories as blobs.
     const blobs = elements(xml, "Blob").filter(
@@ -264,23 +262,4 @@ function toReadObject({ headers, bytes }: BufferedResponse): ReadObject {
     opaqueEtag: md5 === null,
     metadata,
   };
-}
-
-/**
- * Returns a listing's XML, or throws if its closing tag is missing. A truncated response would
- * otherwise look like a shorter listing.
- */
-function readCompleteXml({ bytes }: BufferedResponse): string {
-  const xml = fromUtf8(bytes);
-  if (xml.trimEnd().endsWith("</EnumerationResults>")) return xml;
-  throw new RemoteFailure(
-    "IncompleteBody",
-    NO_RESPONSE,
-    `${bytes.length} bytes are not a valid listing`,
-  );
-}
-
-function parseModified(text: string | undefined): { modifiedMs?: number } {
-  const modifiedMs = Date.parse(text ?? "");
-  return Number.isNaN(modifiedMs) ? {} : { modifiedMs };
 }

@@ -30,12 +30,11 @@ import {
 } from "../../../core/storage/objstore/failure.ts";
 import type { GcsSettings } from "../../../core/storage/objstore/gcs-settings.ts";
 import { openRemote, type RemoteStoreDeps } from "../../../core/storage/objstore/open.ts";
-import { type BufferedResponse, request } from "../request.ts";
+import { type BufferedResponse, parseModified, request } from "../request.ts";
 import type { TokenSource } from "../token.ts";
 import {
   parseFailure,
   parseJsonBody,
-  parseModified,
   parseResource,
   parseWriteResult,
   type Resource,

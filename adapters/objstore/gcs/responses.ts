@@ -57,8 +57,3 @@ export function parseJsonBody({ bytes }: BufferedResponse): object {
   // Status 0 means that no complete response arrived.
   throw new RemoteFailure("IncompleteBody", 0, `${bytes.length} bytes are not valid JSON`);
 }
-
-export function parseModified(text: string | undefined): { modifiedMs?: number } {
-  const modifiedMs = Date.parse(text ?? "");
-  return Number.isNaN(modifiedMs) ? {} : { modifiedMs };
-}

@@ -3,6 +3,7 @@
  * driver in edge workers. Bun's built-in S3 client is unsuitable because it lacks conditional
  * writes, checksums and object metadata.
  */
+
 import { fromUtf8, utf8 } from "../../../core/lib/bytes/text.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import type {
@@ -20,9 +21,9 @@ import type {
   UploadLocation,
   WriteResult,
 } from "../../../core/storage/objstore/driver.ts";
-import { NO_RESPONSE, RemoteFailure } from "../../../core/storage/objstore/failure.ts";
 import { openRemote, type RemoteStoreDeps } from "../../../core/storage/objstore/open.ts";
 import type { S3Settings } from "../../../core/storage/objstore/s3-settings.ts";
+import { parseModified, readCompleteXml } from "../request.ts";
 import { elements, elementText, escapeXml } from "../xml.ts";
 import { parseFailure, type S3Response, SignedHttp, type SigningDeps } from "./http.ts";
 
@@ -190,20 +191,6 @@ function toWriteResult({ headers }: Pick<S3Response, "headers">): WriteResult {
   };
 }
 
-/**
- * Returns the response's XML, or throws if the closing tag of `name` is missing. A truncated
- * listing would otherwise look like a shorter one.
- */
-function readCompleteXml({ bytes }: S3Response, name: string): string {
-  const xml = fromUtf8(bytes);
-  if (xml.trimEnd().endsWith(`</${name}>`)) return xml;
-  throw new RemoteFailure(
-    "IncompleteBody",
-    NO_RESPONSE,
-    `${bytes.length} bytes are not a valid ${name}`,
-  );
-}
-
 function parseListPage(xml: string): ListPage {
   const truncated = elementText(xml, "IsTruncated") === "true";
   const token = truncated ? elementText(xml, "NextContinuationToken") : undefined;
@@ -217,9 +204,4 @@ function parseListPage(xml: string): ListPage {
     prefixes: elements(xml, "CommonPrefixes").map((item) => elementText(item, "Prefix") ?? ""),
     ...(token !== undefined && { token }),
   };
-}
-
-function parseModified(text: string | undefined): { modifiedMs?: number } {
-  const modifiedMs = Date.parse(text ?? "");
-  return Number.isNaN(modifiedMs) ? {} : { modifiedMs };
 }

@@ -1,4 +1,5 @@
 /** Reads a response body into one array of its declared size. */
+import { concatBytes } from "../../lib/compress/concat.ts";
 import { NO_RESPONSE, RemoteFailure } from "./failure.ts";
 
 /** Larger bodies are rejected before allocation; such objects are read in ranges. */
@@ -37,13 +38,7 @@ async function readUnsized(chunks: AsyncIterable<Uint8Array>, onProgress: () => 
     size += chunk.length;
     if (size > MAX_BODY_BYTES) throw incompleteBodyError(`a body passed ${MAX_BODY_BYTES} bytes`);
   }
-  const bytes = new Uint8Array(size);
-  let offset = 0;
-  for (const part of parts) {
-    bytes.set(part, offset);
-    offset += part.length;
-  }
-  return bytes;
+  return concatBytes(parts, size);
 }
 
 function incompleteBodyError(text: string): RemoteFailure {
