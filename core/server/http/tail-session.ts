@@ -6,6 +6,7 @@
  * frame.
  */
 
+import { ChangeNotifier } from "../../lib/concurrency/change-notifier.ts";
 import type { MemoryHolder, MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { DroppedEntries } from "../../model/dropped-entries.ts";
 import { Unavailable } from "../../model/errors.ts";
@@ -161,8 +162,7 @@ class FrameQueue {
   readonly #frames: (readonly TailEntry[])[] = [];
   readonly #dropped = new DroppedEntries<DroppedEntry>(MAX_LISTED_DROPS);
   #sending = false;
-  /** Waiters to wake when the queue changes. */
-  readonly #waiting = new Set<() => void>();
+  readonly #changes = new ChangeNotifier();
   readonly #memory: MemoryReservation;
 
   constructor(memory: MemoryReservation) {
@@ -182,14 +182,14 @@ class FrameQueue {
       this.#memory.forceReserve(estimateBytes(entries));
       for (const frame of splitIntoFrames(entries)) this.#frames.push(frame);
     }
-    this.#wake();
+    this.#changes.notify();
   }
 
   /** Waits for the next frame. Returns undefined if the signal aborts first. */
   async next(signal: AbortSignal): Promise<TailFrame | undefined> {
     while (this.#frames.length === 0 && this.#dropped.isEmpty) {
       if (signal.aborted) return undefined;
-      await this.#waitForChange(signal);
+      await this.#changes.next(signal);
     }
     const { listed: dropped, unlistedCount: unlistedDropCount } =
       this.#dropped.take(MAX_DROPS_PER_FRAME);
@@ -199,14 +199,14 @@ class FrameQueue {
 
   markSent(): void {
     this.#sending = false;
-    this.#wake();
+    this.#changes.notify();
   }
 
   /** Resolves when everything has been sent. */
   async waitUntilDrained(signal: AbortSignal): Promise<void> {
     const isEmpty = () => this.#frames.length === 0 && this.#dropped.isEmpty && !this.#sending;
     while (!isEmpty() && !signal.aborted) {
-      await this.#waitForChange(signal);
+      await this.#changes.next(signal);
     }
   }
 
@@ -225,21 +225,5 @@ class FrameQueue {
   #drop(entries: readonly DroppedEntry[]): void {
     // Only the time and labels are copied, so that the dropped lines are not kept in memory.
     for (const { time, labels } of entries) this.#dropped.add({ time, labels });
-  }
-
-  #wake(): void {
-    for (const wake of [...this.#waiting]) wake();
-  }
-
-  #waitForChange(signal: AbortSignal): Promise<void> {
-    return new Promise((resolve) => {
-      const done = () => {
-        this.#waiting.delete(done);
-        signal.removeEventListener("abort", done);
-        resolve();
-      };
-      this.#waiting.add(done);
-      signal.addEventListener("abort", done, { once: true });
-    });
   }
 }
