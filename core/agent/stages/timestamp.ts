@@ -3,6 +3,7 @@
 import { toCivilTime } from "../../lib/go/civil-time.ts";
 import { GoError } from "../../lib/go/go-error.ts";
 import { parseTime } from "../../lib/go/time-parse.ts";
+import { NAMED_LAYOUTS } from "../../lib/go/time-tokens.ts";
 import { loadZone, UTC, type Zone } from "../../lib/go/zone.ts";
 import { evictOldest } from "../../model/maps.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -70,19 +71,6 @@ export function timestampStage(config: YamlValue, { clock }: StageDeps): SimpleS
 
 type TimeParser = (text: string) => bigint | undefined;
 
-const LAYOUTS: Readonly<Record<string, string>> = {
-  ANSIC: "Mon Jan _2 15:04:05 2006",
-  UnixDate: "Mon Jan _2 15:04:05 MST 2006",
-  RubyDate: "Mon Jan 02 15:04:05 -0700 2006",
-  RFC822: "02 Jan 06 15:04 MST",
-  RFC822Z: "02 Jan 06 15:04 -0700",
-  RFC850: "Monday, 02-Jan-06 15:04:05 MST",
-  RFC1123: "Mon, 02 Jan 2006 15:04:05 MST",
-  RFC1123Z: "Mon, 02 Jan 2006 15:04:05 -0700",
-  RFC3339: "2006-01-02T15:04:05Z07:00",
-  RFC3339Nano: "2006-01-02T15:04:05.999999999Z07:00",
-};
-
 const UNITS: Readonly<Record<string, bigint>> = { UnixMs: 1_000_000n, UnixUs: 1_000n, UnixNs: 1n };
 
 /** `format` is a Go time layout, or a name such as `RFC3339` or `UnixMs`. */
@@ -92,11 +80,11 @@ export function createTimeParser(format: string, zone: Zone, clock: Clock): Time
   if (unit !== undefined) {
     return (text) => (/^[+-]?\d+$/.test(text) ? asInt64(BigInt(text) * unit) : undefined);
   }
-  const layout = Object.hasOwn(LAYOUTS, format) ? LAYOUTS[format]! : format;
+  const layout = Object.hasOwn(NAMED_LAYOUTS, format) ? NAMED_LAYOUTS[format]! : format;
   // Go layouts write the year as `2006` or `06`.
   const hasYear = /2006|06/.test(layout);
   if (hasYear) {
-    if (layout === LAYOUTS["RFC3339Nano"] || layout === LAYOUTS["RFC3339"]) {
+    if (layout === NAMED_LAYOUTS["RFC3339Nano"] || layout === NAMED_LAYOUTS["RFC3339"]) {
       return (text) => parseUtcFast(text) ?? parseTime(layout, text, zone)?.ns;
     }
     return (text) => parseTime(layout, text, zone)?.ns;
@@ -127,7 +115,7 @@ function parseUtcFast(text: string): bigint | undefined {
   const minute = text.slice(0, SECONDS_INDEX);
   let start = MINUTE_STARTS.get(minute);
   if (start === undefined) {
-    start = parseTime(LAYOUTS["RFC3339"]!, `${minute}00Z`, UTC)?.ns;
+    start = parseTime(NAMED_LAYOUTS["RFC3339"]!, `${minute}00Z`, UTC)?.ns;
     if (start === undefined) return undefined;
     if (MINUTE_STARTS.size >= MAX_CACHE_SIZE) MINUTE_STARTS.clear();
     MINUTE_STARTS.set(minute, start);

@@ -2,8 +2,9 @@
  * Parses timestamps in a specified format: a promtail format name, a Go layout such as `2006-01-02
  * 15:04:05.000`, or a `strftime` format such as `%Y-%m-%d %H:%M:%S`.
  */
+
 import { parseTimePrefix } from "../../lib/go/time-parse.ts";
-import { tokenizeLayout } from "../../lib/go/time-tokens.ts";
+import { NAMED_LAYOUTS, tokenizeLayout } from "../../lib/go/time-tokens.ts";
 import type { Zone } from "../../lib/go/zone.ts";
 import type { TimeCycle } from "./time-cycle.ts";
 
@@ -19,19 +20,6 @@ export interface TimeFormatOptions {
   readonly referenceMs: number;
 }
 
-const LAYOUTS: Readonly<Record<string, string>> = {
-  ANSIC: "Mon Jan _2 15:04:05 2006",
-  UnixDate: "Mon Jan _2 15:04:05 MST 2006",
-  RubyDate: "Mon Jan 02 15:04:05 -0700 2006",
-  RFC822: "02 Jan 06 15:04 MST",
-  RFC822Z: "02 Jan 06 15:04 -0700",
-  RFC850: "Monday, 02-Jan-06 15:04:05 MST",
-  RFC1123: "Mon, 02 Jan 2006 15:04:05 MST",
-  RFC1123Z: "Mon, 02 Jan 2006 15:04:05 -0700",
-  RFC3339: "2006-01-02T15:04:05Z07:00",
-  RFC3339Nano: "2006-01-02T15:04:05.999999999Z07:00",
-};
-
 /** The length of each unit in nanoseconds, as a power of ten. */
 const UNIX_UNIT_EXPONENTS: Readonly<Record<string, number>> = {
   Unix: 9,
@@ -41,7 +29,7 @@ const UNIX_UNIT_EXPONENTS: Readonly<Record<string, number>> = {
 };
 
 export const FORMAT_NAMES: readonly string[] = [
-  ...Object.keys(LAYOUTS),
+  ...Object.keys(NAMED_LAYOUTS),
   ...Object.keys(UNIX_UNIT_EXPONENTS),
 ];
 
@@ -52,7 +40,7 @@ export function createTimeParser(
 ): TimePrefixParser | undefined {
   if (Object.hasOwn(UNIX_UNIT_EXPONENTS, name))
     return (text) => parseUnixPrefix(text, UNIX_UNIT_EXPONENTS[name]!);
-  const layout = Object.hasOwn(LAYOUTS, name) ? LAYOUTS[name]! : strftimeToLayout(name);
+  const layout = Object.hasOwn(NAMED_LAYOUTS, name) ? NAMED_LAYOUTS[name]! : strftimeToLayout(name);
   const elements = tokenizeLayout(layout).flatMap((token) =>
     "element" in token ? [token.element] : [],
   );
