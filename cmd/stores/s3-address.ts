@@ -8,8 +8,7 @@
  */
 
 import type { S3Options } from "../../core/storage/objstore/s3-settings.ts";
-import { UsageError } from "../terminal/flags.ts";
-import { normalizePrefix } from "./bucket-address.ts";
+import { parseBucketAddress } from "./bucket-address.ts";
 
 export interface S3Address {
   readonly options: S3Options;
@@ -40,22 +39,11 @@ export function readS3Address(address: string): S3Address {
   if (/^s3:\/\/[^?]*@/i.test(address)) {
     return { options: { s3: address }, prefix: "", name: address.replace(/\/\/.*@/, "//") };
   }
-  const [, bucket = "", path = "", query = ""] =
-    address.match(/^s3:\/\/([^/?]+)\/?([^?]*)\??(.*)$/i) ?? [];
-  if (bucket === "") throw new UsageError("--store names no bucket, want s3://bucket/prefix");
-  const parameters = new URLSearchParams(query);
+  const { bucket, prefix, parameters } = parseBucketAddress(address, Object.keys(PARAMETERS));
   // With a custom endpoint, default to path-style URLs, since it rarely has a DNS name for each
   // bucket.
   let options: S3Options = { bucketnames: bucket, s3forcepathstyle: parameters.has("endpoint") };
-  for (const [name, value] of parameters) {
-    const read = PARAMETERS[name];
-    if (read === undefined) {
-      const known = Object.keys(PARAMETERS).join(", ");
-      throw new UsageError(`--store has the parameter "${name}", want one of: ${known}`);
-    }
-    options = { ...options, ...read(value) };
-  }
-  const prefix = normalizePrefix(path);
+  for (const [name, value] of parameters) options = { ...options, ...PARAMETERS[name]!(value) };
   return { options, prefix, name: `s3://${bucket}/${prefix}` };
 }
 
