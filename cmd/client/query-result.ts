@@ -1,26 +1,12 @@
 /** Parses the JSON of Loki's query routes into a query result. */
-import { byName } from "../../core/lib/labels/labels.ts";
-import type { Labels } from "../../core/model/labels.ts";
+
 import type { QueryResult } from "../../core/model/result.ts";
+import {
+  type JsonResult,
+  parseResponseLabels,
+  readResult,
+} from "../../core/query/frontend/parse-response.ts";
 import { unexpectedResponse } from "./response.ts";
-
-interface StreamJson {
-  readonly stream: Record<string, string>;
-  readonly values: readonly (readonly [timeNs: string, line: string, labels?: EntryLabelsJson])[];
-}
-
-interface EntryLabelsJson {
-  readonly structuredMetadata?: Record<string, string>;
-  readonly parsed?: Record<string, string>;
-}
-
-interface SeriesJson {
-  readonly metric: Record<string, string>;
-  /** The points of a matrix series, each as Unix seconds and a value. */
-  readonly values?: readonly (readonly [number, string])[];
-  /** The single point of a vector sample. */
-  readonly value?: readonly [number, string];
-}
 
 /**
  * Timestamps below this value are read as seconds, and others as milliseconds. It is the year 5138
@@ -34,11 +20,12 @@ export function parseQueryResult(body: unknown): QueryResult {
   const result = data?.result ?? [];
   if (typeof data?.resultType !== "string" || !Array.isArray(result))
     throw unexpectedResponse('"data" with "resultType" and "result"', body);
-  switch (data.resultType) {
+  const json = { resultType: data.resultType, result } as JsonResult;
+  switch (json.resultType) {
     case "streams":
       return {
         kind: "streams",
-        streams: (result as StreamJson[]).map(({ stream, values }) => ({
+        streams: json.result.map(({ stream, values }) => ({
           labels: parseResponseLabels(stream),
           entries: values.map(([time, line, categories]) => ({
             time: BigInt(time),
@@ -51,47 +38,18 @@ export function parseQueryResult(body: unknown): QueryResult {
         })),
       };
     case "matrix":
-      return {
-        kind: "matrix",
-        series: (result as SeriesJson[]).map(({ metric, values = [] }) => ({
-          labels: parseResponseLabels(metric),
-          times: values.map(([time]) => time * 1000),
-          values: values.map(([, value]) => parseSampleValue(value)),
-        })),
-      };
     case "vector":
-      return {
-        kind: "vector",
-        samples: (result as SeriesJson[]).map(({ metric, value }) => ({
-          labels: parseResponseLabels(metric),
-          timeMs: value![0] * 1000,
-          value: parseSampleValue(value![1]),
-        })),
-      };
+      return readResult(json);
     case "scalar": {
-      const [time, value] = result as [number, string];
+      const [time] = json.result;
       // Loki sends a scalar's timestamp in milliseconds, unlike those of other samples. Accept
       // seconds too.
       const timeMs = time < MAX_SECONDS ? time * 1000 : time;
-      return { kind: "scalar", timeMs, value: parseSampleValue(value) };
+      return readResult({ ...json, result: [timeMs, json.result[1]] });
     }
     default:
       throw new Error(`the server returned the unsupported result type ${data.resultType}`);
   }
-}
-
-/**
- * Converts a JSON label object to sorted labels. Empty values are kept, because servers do return
- * them, for example from `logfmt x="y"` on a line without `y`.
- */
-export function parseResponseLabels(object: Record<string, string>): Labels {
-  return Object.entries(object).sort(byName);
-}
-
-function parseSampleValue(text: string): number {
-  if (text === "+Inf") return Number.POSITIVE_INFINITY;
-  if (text === "-Inf") return Number.NEGATIVE_INFINITY;
-  return Number(text);
 }
 
 /** The `stats` object in Loki's JSON query response. */

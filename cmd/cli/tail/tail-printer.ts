@@ -7,7 +7,7 @@ import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { createLabels, printLabels } from "../../../core/lib/labels/labels.ts";
 import { EmittedLines } from "../../../core/model/emitted-lines.ts";
 import { NS_PER_SECOND } from "../../../core/model/time.ts";
-import { parseResponseLabels } from "../../client/query-result.ts";
+import { parseResponseLabels } from "../../../core/query/frontend/parse-response.ts";
 import { excerpt } from "../../client/response.ts";
 import { getQueryHighlights } from "../../query/grep-to-logql.ts";
 import type { Flags } from "../../terminal/flags.ts";

@@ -2,10 +2,11 @@
  * Fetches all lines of a log query as a single streaming NDJSON response. This is a lokits
  * extension; Loki servers do not support it.
  */
+
 import { parseRfc3339 } from "../../../core/lib/go/rfc3339.ts";
 import type { Labels } from "../../../core/model/labels.ts";
+import { parseResponseLabels } from "../../../core/query/frontend/parse-response.ts";
 import { type Client, withParams } from "../../client/client.ts";
-import { parseResponseLabels } from "../../client/query-result.ts";
 import type { OutputEntry } from "../../terminal/output.ts";
 
 const MAX_CACHED_LABEL_SETS = 10_000;

@@ -14,7 +14,7 @@ import {
 import { ABNORMAL_CLOSURE } from "../../../core/ports/http-server.ts";
 import type { QueryService } from "../../../core/ports/query-service.ts";
 import type { TailBatch, TailEntry } from "../../../core/ports/tail.ts";
-import { readLabels } from "../../../core/query/frontend/parse-response.ts";
+import { parseResponseLabels } from "../../../core/query/frontend/parse-response.ts";
 import { TailInterrupted } from "../../../core/server/http/tail-session.ts";
 import { openWebSocket } from "../../platform/network.ts";
 
@@ -112,9 +112,9 @@ function decodeFrame(frame: Frame): TailBatch {
   const entries = streams.flatMap(({ stream, values }) =>
     values.map(([ns, line, categories = {}]): TailEntry => {
       const { structuredMetadata = {}, parsed = {} } = categories;
-      const labels = readLabels({ ...stream, ...structuredMetadata, ...parsed });
-      const metadata = readLabels(structuredMetadata);
-      const parsedLabels = readLabels(parsed);
+      const labels = parseResponseLabels({ ...stream, ...structuredMetadata, ...parsed });
+      const metadata = parseResponseLabels(structuredMetadata);
+      const parsedLabels = parseResponseLabels(parsed);
       return { time: BigInt(ns), line, labels, metadata, parsed: parsedLabels };
     }),
   );
@@ -122,7 +122,7 @@ function decodeFrame(frame: Frame): TailBatch {
   return {
     entries,
     dropped: dropped.map(({ labels, timestamp }) => {
-      return { labels: readLabels(labels), time: BigInt(timestamp) };
+      return { labels: parseResponseLabels(labels), time: BigInt(timestamp) };
     }),
     unlistedDropCount,
   };

@@ -25,9 +25,9 @@ interface JsonStream {
   readonly values: readonly (readonly [ns: string, line: string, labels?: EntryLabels])[];
 }
 
-type JsonResult =
+export type JsonResult =
   | { resultType: "streams"; result: JsonStream[] }
-  | { resultType: "matrix"; result: { metric: LabelObject; values: Point[] }[] }
+  | { resultType: "matrix"; result: { metric: LabelObject; values?: Point[] }[] }
   | { resultType: "vector"; result: { metric: LabelObject; value: Point }[] }
   | { resultType: "scalar"; result: Point };
 
@@ -92,11 +92,11 @@ function findMarker(body: Uint8Array, marker: Uint8Array, step: 1 | -1): number 
   throw new Unavailable("a querier's response is cut short");
 }
 
-function readResult({ resultType: kind, result }: JsonResult, time?: bigint): QueryResult {
+export function readResult({ resultType: kind, result }: JsonResult, time?: bigint): QueryResult {
   if (kind === "streams") return { kind, streams: result.flatMap(readStream) };
   if (kind === "matrix") {
-    const series = result.map(({ metric, values }) => ({
-      labels: readLabels(metric),
+    const series = result.map(({ metric, values = [] }) => ({
+      labels: parseResponseLabels(metric),
       times: values.map(([seconds]) => Math.round(seconds * 1000)),
       values: values.map(([, value]) => readNumber(value)),
     }));
@@ -104,7 +104,7 @@ function readResult({ resultType: kind, result }: JsonResult, time?: bigint): Qu
   }
   if (kind === "vector") {
     const samples = result.map(({ metric, value: [seconds, value] }) => ({
-      labels: readLabels(metric),
+      labels: parseResponseLabels(metric),
       timeMs: Math.round(seconds * 1000),
       value: readNumber(value),
     }));
@@ -130,10 +130,14 @@ function readStream({ stream, values }: JsonStream): ResultStream[] {
   const groups = groupBy(values, ([, , categories = {}]) => JSON.stringify(categories));
   return Array.from(groups.values(), (group) => {
     const categories = group[0]![2] ?? {};
-    const metadata = readLabels(categories.structuredMetadata ?? {});
-    const parsed = readLabels(categories.parsed ?? {});
+    const metadata = parseResponseLabels(categories.structuredMetadata ?? {});
+    const parsed = parseResponseLabels(categories.parsed ?? {});
     return {
-      labels: readLabels({ ...stream, ...categories.structuredMetadata, ...categories.parsed }),
+      labels: parseResponseLabels({
+        ...stream,
+        ...categories.structuredMetadata,
+        ...categories.parsed,
+      }),
       entries: group.map(([ns, line]) => ({ time: BigInt(ns), line, metadata, parsed })),
     };
   });
@@ -142,7 +146,7 @@ function readStream({ stream, values }: JsonStream): ResultStream[] {
 /**
  * Converts a JSON object to sorted labels. Empty values are kept, because parsers can produce them.
  */
-export function readLabels(labels: LabelObject): Labels {
+export function parseResponseLabels(labels: LabelObject): Labels {
   return Object.entries(labels).sort(byName);
 }
 
