@@ -24,6 +24,18 @@ export interface StoredSeries {
   readonly chunks: ChunkRef[];
 }
 
+/** What precedes the chunk list in a series' body. */
+export interface SeriesHead {
+  fingerprintHigh: number;
+  fingerprintLow: number;
+  /**
+   * The labels as references into the file's string table ("symbols"), alternating name and value.
+   * Only the first `2 * labelCount` elements are valid.
+   */
+  labelSymbols: Uint32Array;
+  labelCount: number;
+}
+
 /** Joins the halves of a fingerprint. A view for each series would take longer than reading it. */
 const FINGERPRINT = new DataView(new ArrayBuffer(8));
 
@@ -35,11 +47,12 @@ export class SeriesCursor {
   /** Limited to the current series' body. */
   #body = new ByteCursor(new Uint8Array(0));
   #reference = 0;
-  #fingerprintHigh = 0;
-  #fingerprintLow = 0;
-  /** The current series' labels, as alternating name and value symbols. */
-  #pairs = new Uint32Array(64);
-  #pairCount = 0;
+  readonly #head: SeriesHead = {
+    fingerprintHigh: 0,
+    fingerprintLow: 0,
+    labelSymbols: new Uint32Array(64),
+    labelCount: 0,
+  };
   #chunksOffset = 0;
 
   constructor(bytes: ReadableBytes, toc: Toc, version: IndexVersion, symbols: SymbolTable) {
@@ -50,8 +63,8 @@ export class SeriesCursor {
   }
 
   get fingerprint(): bigint {
-    FINGERPRINT.setUint32(0, this.#fingerprintHigh);
-    FINGERPRINT.setUint32(4, this.#fingerprintLow);
+    FINGERPRINT.setUint32(0, this.#head.fingerprintHigh);
+    FINGERPRINT.setUint32(4, this.#head.fingerprintLow);
     return FINGERPRINT.getBigUint64(0);
   }
 
@@ -67,7 +80,8 @@ export class SeriesCursor {
     // The series section ends where the label indices begin.
     this.#body = readSeriesBody(this.#window, offset, labelIndices);
     this.#reference = reference;
-    this.#readFingerprintAndLabels(this.#body);
+    readSeriesHead(this.#body, this.#head);
+    this.#chunksOffset = this.#body.offset;
   }
 
   get reference(): number {
@@ -87,15 +101,15 @@ export class SeriesCursor {
 
   /** The labels as alternating name and value symbols. The view is valid until the next `seek`. */
   get pairs(): Uint32Array {
-    return this.#pairs.subarray(0, 2 * this.#pairCount);
+    return this.#head.labelSymbols.subarray(0, 2 * this.#head.labelCount);
   }
 
   labels(): Labels {
-    const labels = new Array<Label>(this.#pairCount);
-    for (let pair = 0; pair < this.#pairCount; pair++) {
+    const labels = new Array<Label>(this.#head.labelCount);
+    for (let pair = 0; pair < this.#head.labelCount; pair++) {
       labels[pair] = [
-        this.#symbols.text(this.#pairs[2 * pair]!),
-        this.#symbols.text(this.#pairs[2 * pair + 1]!),
+        this.#symbols.text(this.#head.labelSymbols[2 * pair]!),
+        this.#symbols.text(this.#head.labelSymbols[2 * pair + 1]!),
       ];
     }
     return labels;
@@ -103,8 +117,8 @@ export class SeriesCursor {
 
   /** Throws Corrupt if `labels` would, without decoding them. */
   verifyLabels(): void {
-    for (let index = 0; index < 2 * this.#pairCount; index++)
-      this.#symbols.indexOf(this.#pairs[index]!);
+    for (let index = 0; index < 2 * this.#head.labelCount; index++)
+      this.#symbols.indexOf(this.#head.labelSymbols[index]!);
   }
 
   /** The chunks that overlap the window, in the order of their start. */
@@ -117,22 +131,21 @@ export class SeriesCursor {
   matches(matchers: readonly CompiledMatcher[]): boolean {
     return matchesAll(matchers, this.labels());
   }
+}
 
-  #readFingerprintAndLabels(body: ByteCursor): void {
-    this.#fingerprintHigh = body.u32();
-    this.#fingerprintLow = body.u32();
-    const count = body.uvarint();
-    // A label takes at least two bytes: one for each of its symbols.
-    if (2 * count > body.remaining) {
-      throw new Corrupt(`${count} labels claimed in ${body.remaining} bytes of series`);
-    }
-    if (2 * count > this.#pairs.length) this.#pairs = new Uint32Array(4 * count);
-    for (let index = 0; index < 2 * count; index++) {
-      const symbol = body.uvarint();
-      if (symbol > 0xffffffff) throw new Corrupt(`symbol ${symbol} of ${this.#symbols.count}`);
-      this.#pairs[index] = symbol;
-    }
-    this.#pairCount = count;
-    this.#chunksOffset = body.offset;
+export function readSeriesHead(cursor: ByteCursor, head: SeriesHead): void {
+  head.fingerprintHigh = cursor.u32();
+  head.fingerprintLow = cursor.u32();
+  const labelCount = cursor.uvarint();
+  // A label takes at least two bytes: one for each of its symbols.
+  if (2 * labelCount > cursor.remaining)
+    throw new Corrupt(`${labelCount} labels claimed in ${cursor.remaining} bytes`);
+  if (2 * labelCount > head.labelSymbols.length)
+    head.labelSymbols = new Uint32Array(4 * labelCount);
+  for (let index = 0; index < 2 * labelCount; index++) {
+    const symbol = cursor.uvarint();
+    if (symbol > 0xffffffff) throw new Corrupt(`symbol ${symbol} of a series`);
+    head.labelSymbols[index] = symbol;
   }
+  head.labelCount = labelCount;
 }

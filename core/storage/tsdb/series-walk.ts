@@ -9,21 +9,14 @@ import { Corrupt } from "../../model/errors.ts";
 import { skipMarkers } from "./chunk-list.ts";
 import { type IndexVersion, LIST_ALIGN, SERIES_ALIGN } from "./layout.ts";
 import { readSeriesBody, verifySection } from "./section.ts";
+import { readSeriesHead, type SeriesHead } from "./series-cursor.ts";
 import { SymbolTable } from "./symbols.ts";
 import { readToc, readVersion } from "./toc.ts";
 
 /** An undecoded series. The object is reused and valid until the next one. */
-export interface RawSeries {
+export interface RawSeries extends SeriesHead {
   /** As in postings lists. */
   reference: number;
-  fingerprintHigh: number;
-  fingerprintLow: number;
-  /**
-   * The labels as references into the file's string table ("symbols"), alternating name and value.
-   * Only the first `2 * labelCount` elements are valid.
-   */
-  labelSymbols: Uint32Array;
-  labelCount: number;
   chunkCount: number;
   /** Covers the chunks, encoded as in index version 2. */
   chunks: ByteCursor;
@@ -59,7 +52,8 @@ export function walkFile(bytes: ReadableBytes): WalkedFile {
     for (let offset = alignUp(toc.series); offset < end; offset = alignUp(window.position)) {
       raw.reference = version === 1 ? offset : offset / SERIES_ALIGN;
       raw.chunks = readSeriesBody(window, offset, end);
-      readFingerprintAndLabels(raw.chunks, raw);
+      readSeriesHead(raw.chunks, raw);
+      raw.chunkCount = raw.chunks.uvarint();
       if (version === 3) skipMarkers(raw.chunks, raw.chunkCount);
       yield raw;
       count++;
@@ -68,23 +62,6 @@ export function walkFile(bytes: ReadableBytes): WalkedFile {
       throw new Corrupt(`${count} series, ${expectedCount} in the postings`);
   }
   return { version, symbols, series: readSeries() };
-}
-
-function readFingerprintAndLabels(cursor: ByteCursor, raw: RawSeries): void {
-  raw.fingerprintHigh = cursor.u32();
-  raw.fingerprintLow = cursor.u32();
-  const labelCount = cursor.uvarint();
-  // A label takes at least two bytes: one for each of its symbols.
-  if (2 * labelCount > cursor.remaining)
-    throw new Corrupt(`${labelCount} labels claimed in ${cursor.remaining} bytes`);
-  if (2 * labelCount > raw.labelSymbols.length) raw.labelSymbols = new Uint32Array(4 * labelCount);
-  for (let index = 0; index < 2 * labelCount; index++) {
-    const symbol = cursor.uvarint();
-    if (symbol > 0xffffffff) throw new Corrupt(`symbol ${symbol} of a series`);
-    raw.labelSymbols[index] = symbol;
-  }
-  raw.labelCount = labelCount;
-  raw.chunkCount = cursor.uvarint();
 }
 
 function alignUp(offset: number, align: number = SERIES_ALIGN): number {
