@@ -3,6 +3,7 @@
  * Each label set has its own series, which expires when idle.
  */
 
+import { escapeLabelValue } from "../lib/text/escape-label-value.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import { printFamilies } from "../server/telemetry/exposition.ts";
@@ -134,8 +135,4 @@ function formatLabels(set: LabelSet): string {
     FORMATTED_LABELS.set(set, text);
   }
   return text;
-}
-
-function escapeLabelValue(value: string): string {
-  return value.replaceAll("\\", "\\\\").replaceAll('"', '\\"').replaceAll("\n", "\\n");
 }

@@ -7,6 +7,7 @@
  * "default server") is added below the file.
  */
 
+import { splitList } from "../lib/text/split-list.ts";
 import { checkJoinFlag, createMemberLayer, type OwnAddress } from "./cluster-member.ts";
 import { DRILLDOWN_LAYER, inferDefaults, NOTHING_INFERRED } from "./compatibility.ts";
 import { Config } from "./config.ts";
@@ -227,7 +228,7 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
 function listOverrideFiles(config: Config): readonly string[] {
   const list =
     config.text("runtime_config.file") || config.text("limits_config.per_tenant_override_config");
-  return splitFileList(list);
+  return splitList(list);
 }
 
 /**
@@ -328,19 +329,12 @@ async function readFirstExistingFile(
   readFile: LoadOptions["readFile"],
 ): Promise<{ name: string; text: string } | undefined> {
   if (list === undefined) return undefined;
-  for (const fileName of splitFileList(list)) {
+  for (const fileName of splitList(list)) {
     const text = await readFile(fileName).catch((error) => undefinedWhenAbsent(fileName, error));
     if (text !== undefined) return { name: fileName, text };
   }
   const message = `failed parsing config: ${list} does not exist, set config.file for custom config path`;
   throw new ConfigError("file", message, [{ text: message }]);
-}
-
-function splitFileList(list: string): readonly string[] {
-  return list
-    .split(",")
-    .map((fileName) => fileName.trim())
-    .filter((fileName) => fileName !== "");
 }
 
 function undefinedWhenAbsent(fileName: string, error: unknown): undefined {

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { suiteNames, tlsCiphers, toOpenSslVersion } from "./tls.ts";
+import { tlsCiphers, toOpenSslVersion } from "./tls.ts";
 
 test("toOpenSslVersion() accepts only TLS 1.2 and 1.3", () => {
   assert.equal(toOpenSslVersion("VersionTLS12"), "TLSv1.2");
@@ -24,8 +24,4 @@ test("tlsCiphers() keeps the order and omits TLS 1.3 suites", () => {
     ],
   ];
   for (const [names, want] of cases) assert.deepEqual(tlsCiphers(names), want, names);
-});
-
-test("suiteNames() splits on commas and trims whitespace", () => {
-  assert.deepEqual(suiteNames(" a,b , ,c"), ["a", "b", "c"]);
 });

@@ -3,6 +3,7 @@
  * cipher suites, which this file maps to OpenSSL's. Insecure ones are omitted.
  */
 
+import { splitList } from "../lib/text/split-list.ts";
 import type { Config } from "./config.ts";
 
 /** A block that configures an HTTP listener and its TLS. */
@@ -43,14 +44,7 @@ export function toOpenSslVersion(name: string): "TLSv1.2" | "TLSv1.3" | undefine
  * Returns undefined if the list has no TLS 1.2 suite.
  */
 export function tlsCiphers(names: string): readonly string[] | undefined {
-  const suites = suiteNames(names).map((name) => SUITES[name] ?? "");
+  const suites = splitList(names).map((name) => SUITES[name] ?? "");
   const chosen = suites.filter((name) => name !== "");
   return chosen.length === 0 ? undefined : chosen;
-}
-
-export function suiteNames(names: string): readonly string[] {
-  return names
-    .split(",")
-    .map((name) => name.trim())
-    .filter((name) => name !== "");
 }

@@ -6,13 +6,13 @@
 
 import { quote } from "../lib/go/quote.ts";
 import { parseNetwork } from "../lib/net/addresses.ts";
+import { splitList } from "../lib/text/split-list.ts";
 import { storedTenant } from "../model/tenant.ts";
 import { CERTIFICATE_FIELDS, normalizeDigest } from "../ports/authentication.ts";
 import type { Config } from "./config.ts";
 import {
   enabledListeners,
   type ListenerBlock,
-  suiteNames,
   TLS_SUITES,
   TLS_VERSIONS,
   toOpenSslVersion,
@@ -371,7 +371,7 @@ function weakTlsProblems(config: Config, block: ListenerBlock): string[] {
       `${block}.tls_min_version is ${quote(version)}, want ${TLS_VERSIONS.join(" or ")}`,
     );
   }
-  for (const name of suiteNames(config.text(`${block}.tls_cipher_suites`))) {
+  for (const name of splitList(config.text(`${block}.tls_cipher_suites`))) {
     if (TLS_SUITES.includes(name)) continue;
     problems.push(
       `${block}.tls_cipher_suites has ${quote(name)}, want some of ${TLS_SUITES.join(", ")}`,

@@ -2,9 +2,11 @@
  * Lets queries read the pushes that still wait in the inbox. Each read loads the matching streams
  * into a temporary ingester. It must come before the store's source, because lines move that way.
  */
+
 import type { CacheRegion, MemoryCache } from "../../lib/cache/cache.ts";
 import { mapWithLookahead } from "../../lib/concurrency/lookahead.ts";
 import { compileMatcher, matchesAll } from "../../lib/labels/matcher.ts";
+import { lineBytes } from "../../model/block.ts";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
@@ -95,7 +97,7 @@ class InboxReader {
         const textBytes = streams.reduce((sum, { labelText }) => sum + labelText.length, 0);
         this.#bounds.set(key, bounds, OVERHEAD_BYTES * labelCount + textBytes);
         const wanted = streams.filter((_, index) => isWanted(bounds[index]!));
-        for (const { rows } of wanted) select.memory?.reserve(measureLines(rows));
+        for (const { rows } of wanted) select.memory?.reserve(lineBytes(rows));
         if (wanted.length > 0) await ingester.push(tenant, wanted);
       } catch (error) {
         if (!(error instanceof Corrupt)) throw error;
@@ -167,10 +169,4 @@ function findBounds({ labels, rows }: PushStream): StreamBounds {
     if (time > maxTime) maxTime = time;
   }
   return { labels, minTime, maxTime };
-}
-
-function measureLines({ rows, starts, ends }: PushStream["rows"]): number {
-  let bytes = 0;
-  for (let row = 0; row < rows; row++) bytes += ends[row]! - starts[row]!;
-  return bytes;
 }

@@ -60,7 +60,7 @@ export function mountRoutes(routes: readonly Route[], options: MountOptions): Ho
   }
 }
 
-function notFound(): Response {
+export function notFound(): Response {
   return textResponse(404, "404 page not found\n");
 }
 

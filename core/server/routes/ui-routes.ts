@@ -1,11 +1,12 @@
 /**
  * Serves the web UI and its assets. A client that does not accept HTML gets 404 at `/`, as in Loki.
  */
-import { textResponse } from "../http/errors.ts";
+
 import { withGzip } from "../http/gzip.ts";
 import { type Headers, sizedResponse } from "../http/responses.ts";
 import { type Route, type RouteCall, route } from "../http/route.ts";
 import { PUBLIC_GROUP, parameter, textResponseDoc } from "../http/route-docs.ts";
+import { notFound } from "../http/router.ts";
 import type { UiSource } from "../http/services.ts";
 
 /**
@@ -103,8 +104,4 @@ function fileResponse(name: string, text: string, headers: Headers): Response {
   return sizedResponse(text, {
     headers: { "Content-Type": type, ...SECURITY_HEADERS, ...headers },
   });
-}
-
-function notFound(): Response {
-  return textResponse(404, "404 page not found\n");
 }

@@ -8,6 +8,7 @@ import { DEFAULT_LIFECYCLER, type LifecyclerSettings } from "../../cluster/ring/
 import { DEFAULT_RING, type RingSettings } from "../../cluster/ring/ring.ts";
 import type { Config } from "../../config/config.ts";
 import { type Role, rolesOf } from "../../config/targets.ts";
+import { splitList } from "../../lib/text/split-list.ts";
 import { RING_KEYS, type RingName } from "../../ports/ring.ts";
 
 /**
@@ -243,13 +244,6 @@ function readTokenCount(config: Config, name: RingName): number {
   if (name === "ruler") return config.number("ruler.ring.num_tokens");
   // Loki has no setting for these token counts.
   return name === "index-gateway" ? 128 : 1;
-}
-
-function splitList(text: string): readonly string[] {
-  return text
-    .split(",")
-    .map((item) => item.trim())
-    .filter((item) => item !== "");
 }
 
 /**
