@@ -356,6 +356,58 @@ test("a lone client, occasional records and large records are written without a 
   assert.deepEqual(new Set(largeRecords.slice(1)), new Set([21]));
 });
 
+/** Counts the syncs and the pushes of 20 seconds, in which `send` runs the clients. */
+async function countSyncs(send) {
+  const clock = new SimClock(0n, 100);
+  const disk = new SimDisk();
+  const counts = { syncs: 0, pushes: 0, slowestMs: 0 };
+  const append = disk.append.bind(disk);
+  disk.append = async (...args) => {
+    const file = await append(...args);
+    const sync = async () => {
+      counts.syncs++;
+      await clock.sleep(1);
+      await file.sync();
+    };
+    return { write: (bytes) => file.write(bytes), sync, close: () => file.close() };
+  };
+  const wal = await WalWriter.open(disk, { sync: "commit", clock });
+  const push = async () => {
+    const startMs = clock.ticksMs();
+    await wal.log(new Uint8Array(100));
+    counts.pushes++;
+    counts.slowestMs = Math.max(counts.slowestMs, clock.ticksMs() - startMs);
+  };
+  send(push, (ms) => clock.sleep(ms).then(() => clock.ticksMs() < 20_000));
+  await clock.advance(21_000);
+  return counts;
+}
+
+test("agents that send on their own schedule share syncs", async () => {
+  const { syncs, pushes, slowestMs } = await countSyncs(async (push, pause) => {
+    for (let sent = 0; await pause(1 + ((sent * 7) % 13)); sent++) void push();
+  });
+  assert.ok(syncs < pushes / 3, `${syncs} syncs for ${pushes} pushes`);
+  assert.ok(slowestMs <= 42, `a push took ${slowestMs} ms`);
+});
+
+test("clients that wait for each acknowledgement are not held back by the gathering", async () => {
+  for (const [clients, pauseMs] of [
+    [1, 1],
+    [8, 1],
+    [8, 10],
+  ]) {
+    const { pushes } = await countSyncs((push, pause) => {
+      for (let client = 0; client < clients; client++)
+        void (async () => {
+          while (await pause(pauseMs)) await push();
+        })();
+    });
+    const unhindered = (clients * 20_000) / (pauseMs + 1);
+    assert.ok(pushes > 0.97 * unhindered, `${clients} clients: ${pushes} of ${unhindered}`);
+  }
+});
+
 test("roll() cuts the log exactly at its call, while earlier and later records wait", async () => {
   for (let delayMs = 0; delayMs < 14; delayMs++) {
     const clock = new SimClock();

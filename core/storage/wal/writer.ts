@@ -141,6 +141,7 @@ export class WalWriter {
     if (this.#closed) return Promise.reject(new Unavailable("wal is stopped"));
     const earlier = this.#pending.splice(0);
     this.#waitingRolls++;
+    this.#commitDelay?.endWait();
     return this.#enqueue(async () => {
       try {
         while (earlier.length > 0) await this.#writeBatch(earlier);
