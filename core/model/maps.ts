@@ -28,3 +28,12 @@ export function groupBy<K, V>(items: Iterable<V>, key: (item: V) => K): Map<K, V
   for (const item of items) getOrInsert(groups, key(item), () => []).push(item);
   return groups;
 }
+
+/** Caches the latest result of a pure function, for callers that mostly repeat their argument. */
+export function cacheLast<Key, Value>(compute: (key: Key) => Value): (key: Key) => Value {
+  let last: { readonly key: Key; readonly value: Value } | undefined;
+  return (key) => {
+    if (last === undefined || last.key !== key) last = { key, value: compute(key) };
+    return last.value;
+  };
+}

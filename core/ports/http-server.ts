@@ -3,6 +3,8 @@
  * enforces.
  */
 
+import { cacheLast } from "../model/maps.ts";
+
 /** Starts a server. It fails if the address is in use. */
 export type Listen = (options: ListenOptions) => HttpListener | Promise<HttpListener>;
 
@@ -101,11 +103,13 @@ export function rejectInvalidRequest(request: Request): Response | undefined {
   return checkHost(request) ?? checkHeadSize(request);
 }
 
+const canParseUrl = cacheLast((url: string): boolean => URL.canParse(url));
+
 /** Rejects an invalid or repeated Host header. It may be absent, as in HTTP/1.0 health checks. */
 function checkHost({ url, headers }: Request): Response | undefined {
   const host = headers.get("host") ?? "";
   // `Headers` joins repeated headers with commas.
-  if (host === "" || (URL.canParse(url) && !host.includes(","))) return undefined;
+  if (host === "" || (canParseUrl(url) && !host.includes(","))) return undefined;
   const text = "400 Bad Request: malformed Host header\n";
   return new Response(text, { status: 400, headers: { "Content-Type": "text/plain" } });
 }

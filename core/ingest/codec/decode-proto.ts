@@ -6,7 +6,7 @@
  * line and metadata pairs. Every `end` parameter is the end offset of the enclosing message.
  */
 
-import { toDataView } from "../../lib/bytes/copy.ts";
+import { areRangesEqual, toDataView } from "../../lib/bytes/copy.ts";
 import { WIRE } from "../../lib/bytes/proto.ts";
 import { sharedTextCache } from "../../lib/bytes/text-cache.ts";
 import { endsStep, runStepsSync, type Steps } from "../../lib/concurrency/steps.ts";
@@ -374,7 +374,8 @@ class FastMetadataReader {
       const size = body[at + 1]!;
       const stop = at + 2 + size;
       if (size >= 0x80 || size < 6 || stop > end) break;
-      const isRepeat = slot < pairCache.length && this.#equals(pairCache[slot]!, at, 2 + size);
+      const isRepeat =
+        slot < pairCache.length && areRangesEqual(this.#view, pairCache[slot]!, at, 2 + size);
       if (!isRepeat && !this.#decode(slot, at, stop)) break;
       this.#rows.addSymbolPair(pairCache[slot + 1]!, pairCache[slot + 2]!);
       at = stop;
@@ -395,22 +396,11 @@ class FastMetadataReader {
     // The compared range includes the name's tag and size, and the value's tag.
     const nameSize = nameEnd - at - 1;
     const isSameName =
-      slot < pairCache.length &&
-      nameSize >= 4 &&
-      this.#equals(pairCache[slot]! + 2, at + 2, nameSize);
+      slot < pairCache.length && areRangesEqual(this.#view, pairCache[slot]! + 2, at + 2, nameSize);
     pairCache[slot] = at;
     if (!isSameName)
       pairCache[slot + 1] = this.#rows.appendName(sharedTextCache.read(body, at + 4, nameEnd));
     pairCache[slot + 2] = this.#rows.appendSymbol(sharedTextCache.read(body, nameEnd + 2, stop));
     return true;
-  }
-
-  /** Compares two ranges of the body, four bytes at a time. `size` must be at least 4. */
-  #equals(earlier: number, at: number, size: number): boolean {
-    const view = this.#view;
-    for (let offset = 0; offset < size - 4; offset += 4)
-      if (view.getInt32(earlier + offset, true) !== view.getInt32(at + offset, true)) return false;
-    // The last four bytes may overlap those already compared.
-    return view.getInt32(earlier + size - 4, true) === view.getInt32(at + size - 4, true);
   }
 }

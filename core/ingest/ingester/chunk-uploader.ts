@@ -106,13 +106,17 @@ async function uploadChunk(
   const withoutStored = await findStoredRows?.(chunk);
   await pacer.step();
   const startMs = clock.ticksMs();
-  const builder = new ChunkBuilder({
+  const options = {
     format: getChunkFormat(periodAt(schema, nsToMs(chunk.minTime))),
     encoding: ENCODINGS[settings.chunkEncoding],
     blockSize: settings.chunkBlockSize,
     targetSize: settings.chunkTargetSize,
     codecs,
-  });
+  };
+  const builder = new ChunkBuilder(
+    options,
+    blocks.reduce((sum, { bytes }) => sum + bytes, 0),
+  );
   // Other replicas skip their upload if this digest is theirs, so it must be that of the stored rows.
   const isWhole = withoutStored === undefined && sumRows(blocks) === chunk.rows;
   const digests = isWhole ? chunk.digests : chunk.digests && new ChunkDigests();

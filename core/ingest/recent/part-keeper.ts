@@ -209,7 +209,7 @@ export class PartKeeper {
     const built = writer.finish();
     if (built === undefined) return undefined;
     const id = { number: part.number, generation: part.generation + 1 };
-    return new Part(id, built.directory, built.bytes.length, built.bytes.slice());
+    return new Part(id, built.directory, built.bytes.length, built.bytes);
   }
 
   #setParts(parts: readonly Part[]): void {

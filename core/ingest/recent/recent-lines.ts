@@ -79,6 +79,8 @@ export class RecentLines<Stream extends ChunkStream = ChunkStream> {
   #spare: ByteWriter | undefined;
   #partsMemoryBytes = 0;
   #nextCounter = 0;
+  /** The size of the last large part, as a fraction of its buffer. */
+  #partRatio = 1 / 2;
 
   constructor(deps: RecentLinesDeps) {
     const { holder, cache = new MemoryCache() } = deps;
@@ -249,7 +251,7 @@ export class RecentLines<Stream extends ChunkStream = ChunkStream> {
     const buffer = this.#sealing[0]!;
     await this.settle();
     const pacer = new Pacer(this.#deps.clock, undefined, "ingest");
-    const writer = new PartWriter(buffer.out.size >> 1);
+    const writer = new PartWriter(Math.ceil(BUFFER_HEADROOM * this.#partRatio * buffer.out.size));
     const run = new RunCursor(buffer.out.view());
     const declared: PlannedChunk[] = [];
     const live = [...buffer.runs.keys()].filter(({ key }) => this.chunks.has(key));
@@ -267,8 +269,9 @@ export class RecentLines<Stream extends ChunkStream = ChunkStream> {
     }
     const built = writer.finish();
     const id = { number: buffer.number, generation: 0 };
-    const part = built && new Part(id, built.directory, built.bytes.length, built.bytes.slice());
-    if (built !== undefined) release(new Uint8Array(built.bytes.buffer));
+    const part = built && new Part(id, built.directory, built.bytes.length, built.bytes);
+    if (buffer.out.size >= this.maxBufferBytes)
+      this.#partRatio = (part?.size ?? 0) / buffer.out.size;
     if (part !== undefined) part.declared = declared;
     this.#sealing = this.#sealing.slice(1);
     const isUnused = buffer.pendingRecords === 0 && this.findOldestEpoch() === Infinity;

@@ -7,7 +7,7 @@
 import { release } from "./release.ts";
 
 /** Smaller buffers are cheaper to allocate than to look up; larger ones are too rare to retain. */
-const MIN_SIZE = 32 << 10;
+const MIN_SIZE = 16 << 10;
 const MAX_SIZE = 2 << 20;
 const MAX_POOL_BYTES = 6 << 20;
 /** The number of sizes between two powers of two. Rounding up lets similar sizes reuse a buffer. */

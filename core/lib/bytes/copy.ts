@@ -53,6 +53,19 @@ function copyEight(source: DataView, start: number, target: DataView, position: 
   target.setInt32(position + 4, source.getInt32(start + 4));
 }
 
+/** Compares two ranges of the same size, four bytes at a time. */
+export function areRangesEqual(view: DataView, a: number, b: number, size: number): boolean {
+  if (size < 4) {
+    for (let offset = 0; offset < size; offset++)
+      if (view.getUint8(a + offset) !== view.getUint8(b + offset)) return false;
+    return true;
+  }
+  for (let offset = 0; offset < size - 4; offset += 4)
+    if (view.getInt32(a + offset, true) !== view.getInt32(b + offset, true)) return false;
+  // The last four bytes may overlap those already compared.
+  return view.getInt32(a + size - 4, true) === view.getInt32(b + size - 4, true);
+}
+
 /**
  * Returns the bytes in a SharedArrayBuffer if available, so that worker threads can read them
  * without a copy.

@@ -45,6 +45,11 @@ const SCRATCH_SIZE = 2 << 20;
 
 /** Encodes a raw block. */
 export function snappyEncodeBlock(bytes: Uint8Array): Uint8Array {
+  return snappyEncodeToScratch(bytes).slice();
+}
+
+/** Like `snappyEncodeBlock`, but the result is valid only until the next call. */
+export function snappyEncodeToScratch(bytes: Uint8Array): Uint8Array {
   const kernel = getSnappyKernel(FRAGMENT_MEMORY_BYTES);
   if (kernel === undefined) return encodePortable(bytes);
 
@@ -61,7 +66,7 @@ export function snappyEncodeBlock(bytes: Uint8Array): Uint8Array {
     out.set(memory.subarray(FRAGMENT_OUTPUT_OFFSET, end), offset);
     offset += end - FRAGMENT_OUTPUT_OFFSET;
   }
-  return out.slice(0, offset);
+  return out.subarray(0, offset);
 }
 
 /** Returns the worst-case encoded size: literals and their tags. */

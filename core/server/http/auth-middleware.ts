@@ -18,6 +18,7 @@ import {
   parseAddress,
 } from "../../lib/net/addresses.ts";
 import { POLICY_HEADER } from "../../model/label-policy.ts";
+import { cacheLast } from "../../model/maps.ts";
 import type { ClientCertificate } from "../../ports/authentication.ts";
 import type { Authenticator, Credential } from "../auth/authenticate.ts";
 import {
@@ -185,7 +186,7 @@ export function createAuthMiddleware(options: AuthMiddlewareOptions): AuthMiddle
 
   function isAllowedHost(request: Request, findPeer: () => string): boolean {
     const { hostNames } = options;
-    if (hostNames === undefined || isLocalhostOrIp(request)) return true;
+    if (hostNames === undefined || isLocalhostOrIp(request.url)) return true;
     const { hostname } = parseRequestUrl(request);
     // A host name without a dot is safe, because an attacker cannot register it. Proxies often use
     // such names for their upstreams.
@@ -228,7 +229,9 @@ export function createAuthMiddleware(options: AuthMiddlewareOptions): AuthMiddle
       return isLoopback(clientAddress(peer, headers.get("x-forwarded-for"), trustedProxies));
     }
     const site = headers.get("sec-fetch-site") ?? "none";
-    return isLoopback(peer) && ["none", "same-origin"].includes(site) && isLocalhostOrIp(request);
+    return (
+      isLoopback(peer) && ["none", "same-origin"].includes(site) && isLocalhostOrIp(request.url)
+    );
   }
 }
 
@@ -272,13 +275,15 @@ function throttledResponse(waitMs: number): Response {
 
 /** Reports whether a request came neither through a proxy nor by way of another site's name. */
 export function isDirect(request: Request): boolean {
-  return !FORWARDING_HEADERS.some((name) => request.headers.has(name)) && isLocalhostOrIp(request);
+  return (
+    !FORWARDING_HEADERS.some((name) => request.headers.has(name)) && isLocalhostOrIp(request.url)
+  );
 }
 
 /**
  * Accepts only localhost and IP addresses, since DNS rebinding can make any other name same-origin.
  */
-function isLocalhostOrIp(request: Request): boolean {
-  const { hostname } = parseRequestUrl(request);
+const isLocalhostOrIp = cacheLast((url: string): boolean => {
+  const { hostname } = parseRequestUrl({ url });
   return /(^|\.)localhost$/.test(hostname) || parseAddress(hostname) !== undefined;
-}
+});

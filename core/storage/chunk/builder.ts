@@ -63,9 +63,11 @@ export class ChunkBuilder {
   /** The compression ratio of the last block. */
   #compressionRatio = 1;
 
-  constructor(options: ChunkOptions) {
+  /** `expectedBytes`, the size of all rows, saves growing the first head. */
+  constructor(options: ChunkOptions, expectedBytes = 0) {
     this.#options = { blockSize: Number.POSITIVE_INFINITY, targetSize: 0, ...options };
-    this.#head = new BlockWriter(options.format, this.#symbols);
+    const capacity = Math.ceil(HEADROOM * Math.min(expectedBytes, this.#options.blockSize));
+    this.#head = new BlockWriter(options.format, this.#symbols, capacity || undefined);
   }
 
   /** The number of blocks that have been cut. */

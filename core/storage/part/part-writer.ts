@@ -10,6 +10,8 @@ import { writeSection } from "./section.ts";
 /** A frame ends with the row that reaches this size, so that most fit into one fragment of Snappy. */
 export const FRAME_BYTES = 60 << 10;
 
+const MAX_OVERSIZE = 1.25;
+
 export interface BuiltPart {
   readonly bytes: Uint8Array;
   readonly directory: Directory;
@@ -92,7 +94,9 @@ export class PartWriter {
     }
     const directory = { frames: this.#frames, tenants, rowBytes: this.#rowBytes };
     writeDirectory(file, directory);
-    return { bytes: file.view(), directory };
+    // A part may stay in memory for hours, so it must not keep a much larger buffer.
+    const bytes = file.capacity > MAX_OVERSIZE * file.size ? file.take() : file.view();
+    return { bytes, directory };
   }
 
   #endRun(): void {

@@ -3,7 +3,7 @@
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import type { ByteWriter } from "../../lib/bytes/writer.ts";
-import { snappyDecodeBlock, snappyEncodeBlock } from "../../lib/compress/snappy.ts";
+import { snappyDecodeBlock, snappyEncodeToScratch } from "../../lib/compress/snappy.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { MAX_RECORD_SIZE } from "../wal/layout.ts";
 
@@ -17,7 +17,7 @@ export interface Extent {
 
 export function writeSection(out: ByteWriter, plain: Uint8Array): Extent {
   const start = out.size;
-  const compressed = snappyEncodeBlock(plain);
+  const compressed = snappyEncodeToScratch(plain);
   out.raw(compressed);
   out.u32(crc32c(compressed));
   return { start, end: out.size };

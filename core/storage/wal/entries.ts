@@ -8,7 +8,7 @@
  * indexes into `symbols`.
  */
 import { getViews } from "../../lib/bytes/block-views.ts";
-import { growArray, toDataView } from "../../lib/bytes/copy.ts";
+import { areRangesEqual, growArray, toDataView } from "../../lib/bytes/copy.ts";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { decodeSymbols } from "../../lib/bytes/symbols.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
@@ -207,17 +207,14 @@ export class RowReader {
 
   #readSymbol(slot: number): number {
     const cursor = this.#cursor;
-    const { bytes, offset: start } = cursor;
+    const start = cursor.offset;
     const textSize = cursor.uvarint();
     cursor.skip(textSize);
     const size = cursor.offset - start;
     const previous = this.#previous;
     // Symbols of different sizes already differ in their prefixes.
     const isNew = slot === previous.length;
-    const other = isNew ? start : previous[slot]!;
-    let equal = 0;
-    while (equal < size && bytes[other + equal] === bytes[start + equal]) equal++;
-    if (equal < size || isNew) {
+    if (isNew || !areRangesEqual(this.#view, previous[slot]!, start, size)) {
       this.#symbols.copy(this.#view, start, cursor.offset);
       previous[slot] = start;
       previous[slot + 1] = this.#symbolSizes.push(textSize);

@@ -4,7 +4,7 @@
  */
 
 import { lowerBound } from "../../../lib/bytes/lower-bound.ts";
-import { getOrInsert } from "../../../model/maps.ts";
+import { cacheLast, getOrInsert } from "../../../model/maps.ts";
 import { nsToMsCeil } from "../../../model/time.ts";
 import type { IndexAccess, RowSet } from "../../../ports/chunk-index.ts";
 import type { IndexedGroup, MemorySpan, PartRun } from "../../../ports/log-source.ts";
@@ -31,8 +31,9 @@ interface TargetTable<Numbers extends ArrayLike<number> = Float64Array> {
 export class PartTargets {
   readonly #timeRange: ScanBounds;
   readonly #byListing = new Map<readonly IndexedGroup[], TargetTable<number[]>>();
-  readonly #toFirstMs = createMsConverter();
-  readonly #toLastMs = createMsConverter();
+  /** Most targets are cut at the same time, and dividing a BigInt is slow. */
+  readonly #toFirstMs = cacheLast(nsToMsCeil);
+  readonly #toLastMs = cacheLast(nsToMsCeil);
 
   /** `timeRange` applies to the targets that have no `extent`. */
   constructor(timeRange: ScanBounds) {
@@ -147,15 +148,4 @@ function mayHaveRows(source: IndexedGroup, numbers: Float64Array, position: numb
     source.firstMs <= numbers[offset + LAST_MS]! &&
     source.part >= numbers[offset + FIRST_PART]!
   );
-}
-
-/** Most targets are cut at the same time, and dividing a BigInt is slow. */
-function createMsConverter(): (time: bigint) => number {
-  let last: bigint | undefined;
-  let lastMs = 0;
-  return (time) => {
-    if (time !== last) lastMs = nsToMsCeil(time);
-    last = time;
-    return lastMs;
-  };
 }
