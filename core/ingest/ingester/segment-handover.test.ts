@@ -18,6 +18,7 @@ import { type StartBuild, startInlineBuild } from "../../storage/store/segments/
 import { Ingester } from "./ingester.ts";
 import { DEFAULT_INGESTER } from "./settings.ts";
 import type { FlushOptions } from "./sweep.ts";
+import { SECOND, START, Testbed } from "./testing/testbed.ts";
 
 /** Stores and indexes one chunk, whose segment is not finished until `built` settles. */
 async function flushWithStalledBuild() {
@@ -85,4 +86,15 @@ test("it does not wait in a forced or urgent sweep", async () => {
     const { countChunksAfterSweep } = await flushWithStalledBuild();
     assert.equal(await countChunksAfterSweep(options), 0);
   }
+});
+
+test("a search for an ID does not read an uploaded chunk that is still in an indexed part", async () => {
+  const testbed = await new Testbed(undefined, { chunkIdlePeriodMs: 1000 }).start();
+  await testbed.push("a", "x", [[START + SECOND, "id=5f2c91d07be34a68"]]);
+  await testbed.index();
+  await testbed.wait(2);
+  await testbed.lifecycle.flusher.sweep();
+  assert.ok([...testbed.ingester.lines.chunks.values()][0]!.storedAs);
+  assert.deepEqual(await testbed.query("a", '{app="x"} |= "0a1b2c3d4e5f6071"'), []);
+  assert.equal(testbed.storedLines, 0);
 });

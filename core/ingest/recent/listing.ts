@@ -75,7 +75,9 @@ export class SpanLister {
     const isInside = chunk.firstMs > listing.firstMs && chunk.lastMs < listing.lastMs;
     if (!isInside && (chunk.maxTime < from || chunk.minTime >= through)) return undefined;
     const textFraction = listing.estimateTextFraction(chunk);
-    if (textFraction === 0 && listing.matchingKeys?.has(chunk.key) === false) return undefined;
+    // The span of an uploaded chunk hides the stored copy, which may have no index segment yet.
+    const mayOmit = textFraction === 0 && chunk.storedAs === undefined;
+    if (mayOmit && listing.matchingKeys?.has(chunk.key) === false) return undefined;
     memory?.reserve(SPAN_BYTES);
     return new ChunkSpan(chunk, listing, textFraction);
   }

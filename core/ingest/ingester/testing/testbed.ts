@@ -36,6 +36,8 @@ export class Testbed {
   lifecycle!: IngesterLifecycle;
   /** The number of lines that queries have taken from indexes. */
   indexedLines = 0;
+  /** The number of lines that they have decompressed from stored chunks. */
+  storedLines = 0;
   #querier!: Querier;
   readonly #settings: IngesterSettings;
 
@@ -108,6 +110,7 @@ export class Testbed {
       .finally(() => controller.abort());
     assert.deepEqual(warnings, []);
     this.indexedLines += stats.scan.indexedLines;
+    this.storedLines += stats.scan.decompressedLines;
     if (result.kind === "matrix")
       return result.series.flatMap(({ values }) => [...values]).reduce((a, b) => a + b, 0);
     assert.ok(result.kind === "streams");
