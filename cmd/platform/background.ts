@@ -55,13 +55,16 @@ function createIndexer(): OffloadIndexing {
 }
 
 function listDisposableBuffers(task: BackgroundTask): ArrayBuffer[] {
+  if (task.kind === "part") return listOwnBuffer(task.isDisposable && task.bytes);
   if (task.kind !== "add") return [];
-  return task.inputs.flatMap((input) => {
-    const bytes = "chunk" in input ? input.isDisposable && input.chunk : input.sourceBytes;
-    // A store may return a view into a buffer that it shares with other responses.
-    const ownsBuffer = bytes && bytes.length === bytes.buffer.byteLength;
-    return ownsBuffer ? [bytes.buffer as ArrayBuffer] : [];
-  });
+  return task.inputs.flatMap((input) =>
+    listOwnBuffer("chunk" in input ? input.isDisposable && input.chunk : input.sourceBytes),
+  );
+}
+
+/** A store may return a view into a buffer that it shares with other responses. */
+function listOwnBuffer(bytes: Uint8Array | false | undefined): ArrayBuffer[] {
+  return bytes && bytes.length === bytes.buffer.byteLength ? [bytes.buffer as ArrayBuffer] : [];
 }
 
 /**

@@ -133,7 +133,7 @@ test("a search for an ID reads only the frames that have it, and the lines that 
   const testbed = new Testbed();
   const entries = times(300, (pod) => createEntry(pod, EPOCH, IDS[pod === 280 ? 0 : 1]!));
   // A frame then has six lines.
-  await testbed.push(entries.map((entry) => ({ ...entry, line: entry.line.padEnd(11_000) })));
+  await testbed.push(entries.map((entry) => ({ ...entry, line: entry.line.padEnd(5500) })));
   await testbed.index();
   await testbed.push([createEntry(7, EPOCH + SECOND, IDS[0]!)]);
   for (const query of [`{app="x"} |= "${IDS[0]}"`, `{app="x"} | trace_id="${IDS[0]}"`]) {

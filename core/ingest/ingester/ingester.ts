@@ -132,8 +132,10 @@ export class Ingester implements Pusher {
     this.lines = lines;
     this.parts = new PartKeeper(lines, { ...deps, holder });
     const isWanted = ({ stream }: { stream: unknown }) => this.#answersQueries(stream as Stream);
+    const whenWritten = () => this.#sealing;
     this.indexer =
-      indexMemory && new PartIndexer(lines, { ...deps, memory: indexMemory, isWanted });
+      indexMemory &&
+      new PartIndexer(lines, { ...deps, memory: indexMemory, isWanted, whenWritten });
     this.#earlyFlush = new EarlyFlushTrigger(settings.fullChunksBytes, clock);
     const startFlush = () => this.#startFlush?.({ uploadIndex: true, isUrgent: true });
     this.memory = new IngesterMemory({ ...deps, holder, instances, lines, startFlush });
@@ -304,7 +306,10 @@ export class Ingester implements Pusher {
         this.#rejectReason === undefined &&
         FAST_PATHS.parts.take();
       const sealed = isSealDue ? this.seal() : this.#sealing;
-      const indexed = sealed?.then(() => indexer.catchUp()) ?? indexer.catchUp();
+      // The index is built while the checkpoint waits for the disk.
+      const indexed = sealed
+        ? Promise.race([sealed, lines.whenSealed()]).then(() => indexer.catchUp())
+        : indexer.catchUp();
       if (indexed !== undefined && usesColumns && streams.length >= MANY_STREAMS)
         await waitAtMost({ clock, ms: MAX_INDEX_WAIT_MS }, indexed);
     }

@@ -48,6 +48,8 @@ export interface PartIndexerDeps extends Omit<RecentLinesDeps, "holder"> {
   readonly offloadIndexing?: OffloadIndexing | undefined;
   /** Whether this replica answers the queries for the chunk's stream. */
   readonly isWanted: (chunk: PlannedChunk) => boolean;
+  /** Returns a promise while new parts are being written to the disk. It must not reject. */
+  readonly whenWritten?: () => Promise<void> | undefined;
 }
 
 export class PartIndexer {
@@ -173,11 +175,13 @@ export class PartIndexer {
     const { directory } = part;
     const keys = await this.#selectChunks(part);
     if (keys.length === 0) return undefined;
+    const isDisposable = !part.isInMemory;
     const bytes = await part.read({ start: 0, end: directory.frames.offsets.at(-1)! });
-    const task = { kind: "part", bytes, directory, keys } as const;
+    const task = { kind: "part", bytes, isDisposable, directory, keys } as const;
     const pacer = new Pacer(clock, undefined, "flush");
     const built = await (offloadIndexing?.(task) ??
       buildPartIndex(task, codecs, () => pacer.step()));
+    if (part.isInMemory) await this.#deps.whenWritten?.();
     const { content } = part;
     if (content instanceof Uint8Array) {
       const size = built.segment.length + built.tables.length;

@@ -6,6 +6,7 @@
 import { release } from "../../lib/bytes/release.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { type CacheRegion, MemoryCache } from "../../lib/cache/cache.ts";
+import { deferred } from "../../lib/concurrency/deferred.ts";
 import type { MemoryHolder, MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
@@ -76,6 +77,7 @@ export class RecentLines<Stream extends ChunkStream = ChunkStream> {
   readonly #pins = new Set<Pin>();
   /** The buffers that are no longer appended to, and are not yet parts. */
   #sealing: readonly RowBuffer[] = [];
+  #sealed: ReturnType<typeof deferred<void>> | undefined;
   #spare: ByteWriter | undefined;
   #partsMemoryBytes = 0;
   #nextCounter = 0;
@@ -164,6 +166,12 @@ export class RecentLines<Stream extends ChunkStream = ChunkStream> {
     return this.lock.run(async () => {
       while (this.#sealing.length > 0) await this.#sealOldest();
     });
+  }
+
+  /** Resolves when the next buffer has become a part, which need not be on the disk yet. */
+  whenSealed(): Promise<void> {
+    this.#sealed ??= deferred<void>();
+    return this.#sealed.promise;
   }
 
   /** Opens a view for a query. It lasts until the signal aborts. */
@@ -282,6 +290,8 @@ export class RecentLines<Stream extends ChunkStream = ChunkStream> {
       this.#spare = buffer.out;
     } else if (isUnused) release(new Uint8Array(buffer.out.view().buffer));
     this.setParts(part === undefined ? this.parts : [...this.parts, part]);
+    this.#sealed?.resolve();
+    this.#sealed = undefined;
   }
 
   #createTextView(tenant: Tenant): ViewDeps {

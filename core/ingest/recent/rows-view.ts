@@ -29,6 +29,13 @@ const MAX_READ_BYTES = 256 << 10;
 /** A frame's address is its part's number times this, plus its own number. */
 const FRAMES_PER_PART = 2 ** 20;
 
+/**
+ * Marks a frame in the cache that has been read once. Most are not read again, and keeping a frame
+ * costs as much as decoding it.
+ */
+const READ_ONCE = new Uint8Array(0);
+const MARK_BYTES = 200;
+
 export interface RowRequest {
   readonly chunk: PlannedChunk;
   /** Asks for the rows in this inclusive range that the index lacks. */
@@ -70,7 +77,7 @@ export async function readRows(
   pacer: Pacer,
 ): Promise<InMemoryBlock[][]> {
   const batch = new BatchReader(view, requests, pacer);
-  for (const part of view.parts) await batch.readPart(part);
+  for (const part of view.parts) if (batch.needs(part)) await batch.readPart(part);
   for (const buffer of view.buffers) batch.readBuffer(buffer);
   return batch.readings.map(({ chunk, collector }) =>
     chunk.isDamaged ? deduplicate(collector.finish()) : collector.finish(),
@@ -169,7 +176,8 @@ class BatchReader {
       const name = `${part.path} ${frame}`;
       let plain = frameCache?.get(name);
       try {
-        if (plain === undefined) {
+        if (plain === undefined || plain === READ_ONCE) {
+          const isKept = plain === READ_ONCE;
           if (stored === undefined || offsets[frame + 1]! > storedStart + stored.length) {
             storedStart = offsets[frame]!;
             const end = offsets[findLastOfRead(frames, index, offsets) + 1]!;
@@ -180,8 +188,8 @@ class BatchReader {
           }
           const start = offsets[frame]! - storedStart;
           const section = stored.subarray(start, offsets[frame + 1]! - storedStart);
-          plain = decodeSection(section, frameCache ? undefined : allocateScratch);
-          frameCache?.set(name, plain, plain.length);
+          plain = decodeSection(section, isKept ? undefined : allocateScratch);
+          frameCache?.set(name, isKept ? plain : READ_ONCE, isKept ? plain.length : MARK_BYTES);
         }
       } catch (error) {
         if (!(error instanceof Corrupt)) throw error;
@@ -201,13 +209,22 @@ class BatchReader {
         collector.addRange(run.moveTo(offset), text!.minTime, text!.maxTime);
   }
 
+  needs(part: Part): boolean {
+    return this.#selectedFrames.has(part.number) || this.#mayHaveText(part);
+  }
+
+  #mayHaveText(part: Part): boolean {
+    const { number } = part;
+    if (number < this.#firstPart || number > this.#lastPart) return false;
+    return number < this.#firstIndexedPart || !this.#view.indexed.has(part);
+  }
+
   /** Returns the frames to read, ascending. */
   #listFrames(part: Part): number[] {
     const { number, directory, lostFrames } = part;
-    const { tenant, indexed } = this.#view;
+    const { tenant } = this.#view;
     const wanted = this.#selectedFrames.get(number) ?? new Set<number>();
-    const hasText = !indexed.has(part) || number < this.#firstIndexedPart;
-    if (hasText && number >= this.#firstPart && number <= this.#lastPart) {
+    if (this.#mayHaveText(part)) {
       const { firstMs, lastMs } = directory.frames;
       findFrames(part, tenant, this.#textKeys, (frame) => {
         if (lastMs[frame]! >= this.#firstMs && firstMs[frame]! <= this.#lastMs) wanted.add(frame);

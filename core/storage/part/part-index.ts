@@ -21,6 +21,8 @@ export interface PartIndexTask {
   readonly kind: "part";
   /** At least the frames of the part. */
   readonly bytes: Uint8Array;
+  /** Set if nothing else uses the buffer of `bytes`, so that it can be moved to another thread. */
+  readonly isDisposable?: boolean;
   readonly directory: Directory;
   /** The chunks to index. Their timestamps must be within `MAX_SPAN_MS` of each other. */
   readonly keys: Float64Array;

@@ -7,8 +7,11 @@ import { type RunCursor, RunWriter } from "../wal/runs.ts";
 import { createFrames, type Directory, type TenantRows, writeDirectory } from "./directory.ts";
 import { writeSection } from "./section.ts";
 
-/** A frame ends with the row that reaches this size, so that most fit into one fragment of Snappy. */
-export const FRAME_BYTES = 60 << 10;
+/**
+ * A frame ends with the row that reaches this size. Reading one row decodes its whole frame, and
+ * smaller frames compress worse.
+ */
+export const FRAME_BYTES = 30 << 10;
 
 const MAX_OVERSIZE = 1.25;
 
