@@ -54,7 +54,11 @@ function copyEight(source: DataView, start: number, target: DataView, position: 
 }
 
 /** Compares two ranges of the same size, four bytes at a time. */
-export function areRangesEqual(view: DataView, a: number, b: number, size: number): boolean {
+export function areRangesEqual(view: DataView, first: number, second: number, bytes: number) {
+  // Force integers, as in `copyBytes`.
+  const a = first >>> 0;
+  const b = second >>> 0;
+  const size = bytes >>> 0;
   if (size < 4) {
     for (let offset = 0; offset < size; offset++)
       if (view.getUint8(a + offset) !== view.getUint8(b + offset)) return false;

@@ -102,6 +102,7 @@ export class ByteCursor {
       const byte = this.u8();
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) {
+        if (index < 4) return value | 0;
         if (value >= FIRST_UNSAFE_INTEGER)
           throw new Corrupt(`varint is ${value} at ${this.offset}`);
         return value;
@@ -191,7 +192,8 @@ export class ByteCursor {
   #skip(size: number): number {
     const offset = this.offset;
     if (!(size >= 0 && size <= this.end - offset)) throw this.#truncatedError(size);
-    this.offset = offset + size;
+    // A size may be held as a double. Once an offset is, every read of every cursor is slower.
+    this.offset = (offset + size) >>> 0;
     return offset;
   }
 

@@ -51,13 +51,14 @@ export class ByteWriter {
   /** Writes a big-endian 32-bit integer. */
   u32(value: number): void {
     const offset = this.#reserve(4);
-    this.#view.setUint32(offset, value);
+    // A value above 2^31 is a double, for which Bun would call into the runtime from then on.
+    this.#view.setInt32(offset, value | 0);
   }
 
   /** Writes a little-endian 32-bit integer. */
   u32le(value: number): void {
     const offset = this.#reserve(4);
-    this.#view.setUint32(offset, value, true);
+    this.#view.setInt32(offset, value | 0, true);
   }
 
   /** Writes a big-endian 64-bit integer, in two's complement if it is negative. */
@@ -185,7 +186,7 @@ export class ByteWriter {
 
   /** Writes a big-endian u32 over four bytes written before. */
   patch32(offset: number, value: number): void {
-    this.#view.setUint32(offset, value);
+    this.#view.setInt32(offset, value | 0);
   }
 
   /** Returns a view of the output. The next write may invalidate it. */
@@ -220,7 +221,7 @@ export class ByteWriter {
       this.#bytes = larger;
       this.#lazyView = undefined;
     }
-    this.#offset = end;
+    this.#offset = end >>> 0;
     return offset;
   }
 }

@@ -179,8 +179,9 @@ export function createInMemoryHandle(
   { stats }: Pick<OpenOptions, "stats">,
 ): BlockHandle {
   const { minTime, maxTime, rows, bytes } = block;
-  const read = () => {
-    const decoded = decodeEncodedBlock(block);
+  const read = (options?: BlockReadOptions) => {
+    const { content } = block;
+    const decoded = "encoded" in content ? decodeRows(content.encoded, rows, options) : content;
     if (stats !== undefined) {
       stats.headLines += rows;
       stats.headBytes += lineBytes(decoded);

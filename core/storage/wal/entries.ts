@@ -124,8 +124,10 @@ export class RowReader {
   readonly #symbolSizes: number[] = [];
   /** For each position in a row, the offset of the latest symbol there, and its index plus one. */
   readonly #previous: number[] = [];
+  readonly #skipsMetadata: boolean;
 
-  constructor(bytes: Uint8Array, rows = INITIAL_ROWS) {
+  constructor(bytes: Uint8Array, rows = INITIAL_ROWS, skipsMetadata = false) {
+    this.#skipsMetadata = skipsMetadata;
     this.#cursor = new ByteCursor(bytes);
     this.#view = toDataView(bytes);
     // The columns share one buffer, since creating a buffer costs more than decoding a row.
@@ -165,7 +167,9 @@ export class RowReader {
       this.#starts[row] = cursor.offset;
       cursor.skip(size);
       this.#ends[row] = cursor.offset;
-      this.#readPairs(row, hasMetadata ? cursor.uvarint() : 0);
+      const pairs = hasMetadata ? cursor.uvarint() : 0;
+      if (!this.#skipsMetadata) this.#readPairs(row, pairs);
+      else for (let left = 2 * pairs; left > 0; left--) cursor.skip(cursor.uvarint());
     }
     this.rows = end;
   }

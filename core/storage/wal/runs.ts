@@ -70,8 +70,10 @@ export class RunCursor {
     cursor.offset = start;
     this.start = start;
     this.key = 2 ** 32 * cursor.u32() + cursor.u32();
-    this.end = start + HEADER_SIZE + cursor.u32();
-    if (this.end > this.view.byteLength) throw new Corrupt(`the run at ${start} is cut off`);
+    const end = start + HEADER_SIZE + cursor.u32();
+    if (end > this.view.byteLength) throw new Corrupt(`the run at ${start} is cut off`);
+    // The size is held as a double, which must not spread to the offsets.
+    this.end = end >>> 0;
     cursor.offset = start + HEADER_SIZE;
     this.rows = cursor.uvarint();
     this.rowsStart = cursor.offset;
@@ -175,8 +177,8 @@ export function decodeRuns(bytes: Uint8Array, offsets: readonly number[]): Block
 }
 
 /** Decodes rows that follow each other without a header or a count. */
-export function decodeRows(bytes: Uint8Array, rows: number): Block {
-  const reader = new RowReader(bytes, rows);
+export function decodeRows(bytes: Uint8Array, rows: number, { skipsMetadata = false } = {}): Block {
+  const reader = new RowReader(bytes, rows, skipsMetadata);
   reader.readRows(0, rows, ENCODING);
   return reader.take();
 }

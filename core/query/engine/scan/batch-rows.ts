@@ -10,6 +10,7 @@
  */
 import { lowerBound } from "../../../lib/bytes/lower-bound.ts";
 import type { Pacer } from "../../../lib/concurrency/pacer.ts";
+import { listPositions } from "../../../logql/stages/selection.ts";
 import { NS_PER_MS, nsToMsCeil } from "../../../model/time.ts";
 import type {
   IndexAccess,
@@ -79,8 +80,10 @@ export function selectRows(
   timeRange?: ScanBounds,
 ): ColumnBatch {
   const { group, targets, runs, possible, count } = candidates;
-  const rows = new Uint32Array(count);
   const bounds = [0];
+  /** As long as the selected rows are consecutive, they need no list of their own. */
+  let rows = possible === "all" ? undefined : new Uint32Array(count);
+  let firstRow = 0;
   const rangeMs = timeRange && {
     first: nsToMsCeil(timeRange.low),
     last: nsToMsCeil(timeRange.high),
@@ -100,10 +103,19 @@ export function selectRows(
       if (endsInside(target, run))
         end = findRow(run, timestamps, nsToMsCeil(target.extent!.high) + 1);
     }
-    bounds.push(listRows(possible, first, end, rows, bounds[runIndex]!));
+    const position = bounds[runIndex]!;
+    if (position === 0) firstRow = first;
+    if (rows === undefined && end > first && first !== firstRow + position) {
+      rows = new Uint32Array(count);
+      rows.set(listPositions(firstRow + position).subarray(firstRow));
+    }
+    bounds.push(
+      rows ? listRows(possible, first, end, rows, position) : position + Math.max(0, end - first),
+    );
   }
-  const streams = targets.map(({ stream }) => stream);
-  return { group, rows: rows.subarray(0, bounds.at(-1)), streams, bounds };
+  const size = bounds.at(-1)!;
+  const selected = rows?.subarray(0, size) ?? listPositions(firstRow + size).subarray(firstRow);
+  return { group, rows: selected, streams: targets.map(({ stream }) => stream), bounds };
 }
 
 /** Marks the rows of a batch that a metric query must not aggregate from columns. */
