@@ -357,7 +357,9 @@ test("a lone client, occasional records and large records are written without a 
 });
 
 /** Counts the syncs and the pushes of 20 seconds, in which `send` runs the clients. */
-async function countSyncs(send) {
+async function countSyncs(
+  send: (push: () => Promise<void>, pause: (ms: number) => Promise<boolean>) => void,
+) {
   const clock = new SimClock(0n, 100);
   const disk = new SimDisk();
   const counts = { syncs: 0, pushes: 0, slowestMs: 0 };
@@ -396,7 +398,7 @@ test("clients that wait for each acknowledgement are not held back by the gather
     [1, 1],
     [8, 1],
     [8, 10],
-  ]) {
+  ] as const) {
     const { pushes } = await countSyncs((push, pause) => {
       for (let client = 0; client < clients; client++)
         void (async () => {
