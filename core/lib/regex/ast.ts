@@ -6,7 +6,6 @@
 import type { Ranges } from "./ranges.ts";
 
 export type Node =
-  | { readonly kind: "noMatch" }
   | { readonly kind: "empty" }
   | Literal
   | CharClass
@@ -88,7 +87,6 @@ export function isNullable(node: Node): boolean {
     case "class":
     case "any":
     case "anyNotNewline":
-    case "noMatch":
       return false;
     case "star":
     case "quest":

@@ -47,8 +47,6 @@ class CostAnalysis {
    */
   visit(node: Node, next: FirstSet): FirstSet {
     switch (node.kind) {
-      case "noMatch":
-        return EMPTY_FIRST_SET;
       case "literal":
         this.#addFixedSteps(node.runes.length);
         return literalFirstSet(node.runes[0]!, node.fold);

@@ -115,8 +115,6 @@ function splitAtLoops(node: Extract<Node, { subs: unknown }>): readonly Node[] {
 
 function translate(node: Node): string {
   switch (node.kind) {
-    case "noMatch":
-      return "[]";
     case "literal":
       return node.runes.map((rune) => translateRune(rune, node.fold)).join("");
     case "any":

@@ -140,8 +140,6 @@ function hasCapture(node: Node): boolean {
  */
 function translate(node: Node): string {
   switch (node.kind) {
-    case "noMatch":
-      return "[]";
     case "empty":
       return "(?:)";
     case "literal":

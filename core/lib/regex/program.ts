@@ -106,8 +106,6 @@ class Compiler {
    */
   #emit(node: Node, next: number): number {
     switch (node.kind) {
-      case "noMatch":
-        return this.#addInstruction(OP.fail, 0, 0);
       case "empty":
         return next;
       case "literal":
