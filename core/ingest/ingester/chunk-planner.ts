@@ -145,6 +145,12 @@ export class ChunkPlanner {
   }
 
   #addRun(record: RecordWriter, chunk: Chunk, rows: RowRange, isInOrder: boolean, nowMs: number) {
+    if (chunk.lastPart !== record.buffer.number) {
+      const { lanes } = getViews(rows.batch);
+      chunk.earlierBytes = chunk.bytes;
+      chunk.lastPartFirstMs = toMsCeil(lanes[2 * rows.first]!, lanes[2 * rows.first + 1]! | 0);
+    }
+    if (!isInOrder) chunk.lastPartFirstMs = Number.NEGATIVE_INFINITY;
     chunk.bytes += measureRows(rows) + (chunk.rows === 0 ? measureSharedSymbols(rows) : 0);
     chunk.rows += rows.end - rows.first;
     chunk.lastUpdatedMs = nowMs;

@@ -74,12 +74,18 @@ export class SpanLister {
     const listing = this.#getListing();
     const isInside = chunk.firstMs > listing.firstMs && chunk.lastMs < listing.lastMs;
     if (!isInside && (chunk.maxTime < from || chunk.minTime >= through)) return undefined;
-    const textFraction = listing.estimateTextFraction(chunk);
+    const textParts = listing.countTextParts(chunk);
+    // Mostly the index lacks only the few rows in the buffer, which may even be too new.
+    const isOnlyLast = textParts === 1 && listing.isText(chunk.lastPart);
+    const textFirstMs = isOnlyLast ? chunk.lastPartFirstMs : Number.NEGATIVE_INFINITY;
+    let textBytes = Math.ceil((chunk.bytes * textParts) / (chunk.lastPart - chunk.firstPart + 1));
+    if (isOnlyLast) textBytes = Math.max(1, chunk.bytes - chunk.earlierBytes);
+    if (textFirstMs > listing.lastMs) textBytes = 0;
     // The span of an uploaded chunk hides the stored copy, which may have no index segment yet.
-    const mayOmit = textFraction === 0 && chunk.storedAs === undefined;
+    const mayOmit = textBytes === 0 && chunk.storedAs === undefined;
     if (mayOmit && listing.matchingKeys?.has(chunk.key) === false) return undefined;
     memory?.reserve(SPAN_BYTES);
-    return new ChunkSpan(chunk, listing, textFraction);
+    return new ChunkSpan(chunk, listing, textBytes, textFirstMs);
   }
 
   /** Has the chunks left out that are wholly indexed, and in which the search finds no row. */
@@ -143,14 +149,19 @@ class Listing {
     this.#textParts = unindexed.map(({ number }) => number);
   }
 
-  /** Estimates which fraction of a chunk's rows the indexes lack. It is 0 only if they have all. */
-  estimateTextFraction({ firstPart, lastPart, firstIndexedPart }: PlannedChunk): number {
+  isText(part: number): boolean {
+    const parts = this.#textParts;
+    return parts[lowerBound(parts, part, 0, parts.length)] === part;
+  }
+
+  /** Counts the parts and buffers that may have rows of a chunk which the indexes lack. */
+  countTextParts({ firstPart, lastPart, firstIndexedPart }: PlannedChunk): number {
     let count = Math.max(0, Math.min(firstIndexedPart, lastPart + 1) - firstPart);
     const first = Math.max(firstPart, firstIndexedPart);
     const parts = this.#textParts;
     count += lowerBound(parts, lastPart + 1, 0, parts.length);
     count -= lowerBound(parts, Math.min(first, lastPart + 1), 0, parts.length);
-    return count / (lastPart - firstPart + 1);
+    return count;
   }
 
   async open(request: RowRequest): Promise<BlockHandle[]> {
@@ -216,12 +227,14 @@ class ChunkSpan implements MemorySpan, MemoryIndex {
   readonly rows: number;
   readonly lateAppends: number;
   readonly firstIndexedPart: number;
-  readonly #textFraction: number;
+  /** An estimate of the rows that the indexes lack, and a time that none of them is before. */
+  readonly #textBytes: number;
+  readonly #textFirstMs: number;
   readonly #chunk: PlannedChunk;
   readonly #listing: Listing;
   #isSelectionReserved = false;
 
-  constructor(chunk: PlannedChunk, listing: Listing, textFraction: number) {
+  constructor(chunk: PlannedChunk, listing: Listing, textBytes: number, textFirstMs: number) {
     chunk.history ??= { lateAppends: 0, maxLateMs: 0, storedAs: chunk.storedAs };
     this.minTime = chunk.minTime;
     this.maxTime = chunk.maxTime;
@@ -230,7 +243,8 @@ class ChunkSpan implements MemorySpan, MemoryIndex {
     this.rows = chunk.rows;
     this.lateAppends = chunk.history.lateAppends;
     this.firstIndexedPart = chunk.firstIndexedPart;
-    this.#textFraction = textFraction;
+    this.#textBytes = textBytes;
+    this.#textFirstMs = textFirstMs;
     this.#chunk = chunk;
     this.#listing = listing;
   }
@@ -271,7 +285,7 @@ class ChunkSpan implements MemorySpan, MemoryIndex {
   select({ runs, bounds, textRange, textGroups }: MemorySelection): MemorySpan | undefined {
     const chunk = this.#chunk;
     const listing = this.#listing;
-    const hasText = textRange !== undefined && (this.#textFraction > 0 || textGroups !== undefined);
+    const hasText = textRange !== undefined && (this.#textBytes > 0 || textGroups !== undefined);
     const text = hasText ? this.#clip(textRange, textGroups) : undefined;
     if (runs.length === 0 && text === undefined) return undefined;
     if (!this.#isSelectionReserved) listing.select.memory?.reserve(SELECTION_BYTES);
@@ -286,7 +300,7 @@ class ChunkSpan implements MemorySpan, MemoryIndex {
     }
     if (text !== undefined) {
       const rangeBytes = chunk.estimateBytes(nsToMsCeil(text.minTime), nsToMsCeil(text.maxTime));
-      lineBytes += Math.min(rangeBytes, Math.ceil(this.#textFraction * chunk.bytes));
+      lineBytes += Math.min(rangeBytes, textGroups ? chunk.bytes : this.#textBytes);
       minTime = runs.length === 0 ? text.minTime : minBigInt(minTime, text.minTime);
       maxTime = runs.length === 0 ? text.maxTime : maxBigInt(maxTime, text.maxTime);
     }
@@ -315,7 +329,8 @@ class ChunkSpan implements MemorySpan, MemoryIndex {
     { low, high }: NonNullable<MemorySelection["textRange"]>,
     groups: MemorySelection["textGroups"],
   ): RowRequest["text"] {
-    const minTime = maxBigInt(this.minTime, low);
+    const isRecent = groups === undefined && this.#textFirstMs > this.#chunk.firstMs;
+    const minTime = maxBigInt(isRecent ? startOfMs(this.#textFirstMs) : this.minTime, low);
     const maxTime = minBigInt(this.maxTime, high);
     const { firstIndexedPart } = this;
     return minTime <= maxTime ? { minTime, maxTime, firstIndexedPart, groups } : undefined;

@@ -34,6 +34,9 @@ export class PlannedChunk<Stream extends ChunkStream = ChunkStream> implements M
   /** The numbers of the first and the last part with its rows. A buffer has that of its future part. */
   firstPart = Number.POSITIVE_INFINITY;
   lastPart = Number.NEGATIVE_INFINITY;
+  /** What `bytes` was before its rows in the last part, and a time that none of those is before. */
+  earlierBytes = 0;
+  lastPartFirstMs = Number.NEGATIVE_INFINITY;
   /** The indexes of earlier parts may lack its rows. */
   firstIndexedPart = 0;
   /** The number of parts in a checkpoint that name its stream. */

@@ -15,11 +15,17 @@ interface CollectedBlock {
 }
 
 export class RowCollector {
-  readonly #out: ByteWriter;
+  readonly #expectedBytes: number;
+  #lazyOut: ByteWriter | undefined;
   readonly #blocks: CollectedBlock[] = [];
 
   constructor(expectedBytes: number) {
-    this.#out = new ByteWriter(expectedBytes);
+    this.#expectedBytes = expectedBytes;
+  }
+
+  get #out(): ByteWriter {
+    this.#lazyOut ??= new ByteWriter(this.#expectedBytes);
+    return this.#lazyOut;
   }
 
   /** Adds the rows of a run from one timestamp to another, both inclusive. */
@@ -55,6 +61,7 @@ export class RowCollector {
   }
 
   finish(): InMemoryBlock[] {
+    if (this.#lazyOut === undefined) return [];
     const all = this.#out.view();
     return this.#blocks.map(({ start, minTime, maxTime, rows }, index, blocks) => {
       const encoded = all.subarray(start, blocks[index + 1]?.start);

@@ -4,6 +4,7 @@
  */
 
 import { lowerBound } from "../../lib/bytes/lower-bound.ts";
+import { release } from "../../lib/bytes/release.ts";
 import type { CacheRegion } from "../../lib/cache/cache.ts";
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -172,6 +173,8 @@ class BatchReader {
     const frames = this.#listFrames(part);
     let stored: Uint8Array | undefined;
     let storedStart = 0;
+    // Freeing a read at once lets the next one have the same memory, which saves page faults.
+    const releaseStored = part.isInMemory ? () => {} : () => stored && release(stored);
     for (const [index, frame] of frames.entries()) {
       const name = `${part.path} ${frame}`;
       let plain = frameCache?.get(name);
@@ -181,6 +184,8 @@ class BatchReader {
           if (stored === undefined || offsets[frame + 1]! > storedStart + stored.length) {
             storedStart = offsets[frame]!;
             const end = offsets[findLastOfRead(frames, index, offsets) + 1]!;
+            releaseStored();
+            stored = undefined;
             // A failure may be that of a later frame.
             stored = await part
               .read({ start: storedStart, end })
@@ -200,6 +205,7 @@ class BatchReader {
       const pause = this.#pacer.step();
       if (pause !== undefined) await pause;
     }
+    releaseStored();
   }
 
   readBuffer(buffer: RowBuffer): void {
