@@ -45,7 +45,7 @@ test("very old lines and those of another replica stay text beside indexed ones"
   const locate = (_: string, { labelText }: { labelText: string }) => ({
     rank: Number(labelText.includes("foreign")),
   });
-  testbed.ingester.ownership = { refresh() {}, locate } as unknown as Ownership;
+  testbed.ingester.ownership = { refresh() {}, notePush() {}, locate } as unknown as Ownership;
   await testbed.push("a", "own", createRows(10));
   await testbed.push("a", "foreign", createRows(5));
   await testbed.push("a", "old", [[START / 2n, "old"]]);
