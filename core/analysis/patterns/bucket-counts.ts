@@ -2,28 +2,25 @@
 
 export const BUCKET_MS = 10_000;
 
+/** An entry is a bucket's number times this, plus its count, which stops just below. */
+const COUNT_LIMIT = 2 ** 23;
+/** A number, and the spare room of its array. */
+const ENTRY_BYTES = 10;
+
 export class BucketCounts {
-  /** The number of the first bucket: Unix time divided by the bucket width. */
-  #firstBucket = 0;
-  #bucketCount = 0;
-  #counts = new Uint32Array(4);
+  /** Ascending. Most patterns of a stream are rare, so empty buckets have no entry. */
+  readonly #entries: number[] = [];
   readonly #maxBuckets: number;
+  /** The numbers of the window's first and newest bucket: Unix time divided by the bucket width. */
+  first = Number.POSITIVE_INFINITY;
+  last = Number.NEGATIVE_INFINITY;
 
   constructor(maxBuckets: number) {
     this.#maxBuckets = maxBuckets;
   }
 
-  get first(): number {
-    return this.#firstBucket;
-  }
-
-  /** Number of the newest bucket. */
-  get last(): number {
-    return this.#firstBucket + this.#bucketCount - 1;
-  }
-
   get bytes(): number {
-    return this.#counts.byteLength;
+    return ENTRY_BYTES * this.#entries.length;
   }
 
   /**
@@ -31,16 +28,18 @@ export class BucketCounts {
    * ignored.
    */
   add(bucket: number): void {
-    if (this.#bucketCount === 0) this.#firstBucket = bucket;
-    else if (bucket < this.#firstBucket) {
-      if (this.last - bucket >= this.#maxBuckets) return;
-      this.#resize(bucket, this.#bucketCount + this.#firstBucket - bucket);
-    }
-    if (bucket - this.#firstBucket >= this.#bucketCount) {
-      const first = Math.max(this.#firstBucket, bucket - this.#maxBuckets + 1);
-      this.#resize(first, bucket - first + 1);
-    }
-    this.#counts[bucket - this.#firstBucket]!++;
+    const entries = this.#entries;
+    if (this.last - bucket >= this.#maxBuckets) return;
+    this.last = Math.max(this.last, bucket);
+    this.first = Math.max(Math.min(this.first, bucket), this.last - this.#maxBuckets + 1);
+    const base = bucket * COUNT_LIMIT;
+    let end = entries.length;
+    while (end > 0 && entries[end - 1]! >= base + COUNT_LIMIT) end--;
+    if (end > 0 && entries[end - 1]! > base)
+      entries[end - 1] = Math.min(entries[end - 1]! + 1, base + COUNT_LIMIT - 1);
+    else if (end === entries.length) entries.push(base + 1);
+    else entries.splice(end, 0, base + 1);
+    while (entries[0]! < this.first * COUNT_LIMIT) entries.shift();
   }
 
   /**
@@ -52,36 +51,15 @@ export class BucketCounts {
     countsByStep: Map<number, number>,
   ): number {
     let total = 0;
-    for (let index = 0; index < this.#bucketCount; index++) {
-      const count = this.#counts[index]!;
-      const timeMs = (this.#firstBucket + index) * BUCKET_MS;
-      if (count === 0 || timeMs + BUCKET_MS <= startMs || timeMs > endMs) continue;
+    for (const entry of this.#entries) {
+      const bucket = Math.floor(entry / COUNT_LIMIT);
+      const count = entry - bucket * COUNT_LIMIT;
+      const timeMs = bucket * BUCKET_MS;
+      if (timeMs + BUCKET_MS <= startMs || timeMs > endMs) continue;
       const step = Math.floor(timeMs / stepMs) * stepMs;
       countsByStep.set(step, (countsByStep.get(step) ?? 0) + count);
       total += count;
     }
     return total;
-  }
-
-  /** Moves the window to `size` buckets from `first`, keeping the counts that overlap. */
-  #resize(first: number, size: number): void {
-    const shift = first - this.#firstBucket;
-    // Extending the window backwards or beyond the capacity takes a new array. Otherwise the counts
-    // move in place.
-    if (shift < 0 || size > this.#counts.length) {
-      const overlapStart = Math.max(0, Math.min(shift, this.#bucketCount));
-      const overlapEnd = Math.min(this.#bucketCount, Math.max(0, shift + size));
-      // A view would make the engine give the array a buffer of its own, which costs more.
-      const overlap = this.#counts.slice(overlapStart, overlapEnd);
-      const doubledCapacity = Math.min(this.#maxBuckets, 2 * this.#bucketCount);
-      this.#counts = new Uint32Array(Math.max(size, doubledCapacity));
-      this.#counts.set(overlap, Math.max(0, -shift));
-    } else if (shift > 0) {
-      this.#counts
-        .copyWithin(0, shift, this.#bucketCount)
-        .fill(0, Math.max(0, this.#bucketCount - shift));
-    }
-    this.#firstBucket = first;
-    this.#bucketCount = size;
   }
 }

@@ -8,10 +8,14 @@ import type { BucketCounts } from "./bucket-counts.ts";
 import type { Tokens } from "./tokens.ts";
 
 const WILDCARD = "<_>";
-/** A token takes three 32-bit numbers and a flag byte. */
-const BYTES_PER_TOKEN = 13;
-/** The cluster, its six typed arrays, and the two nodes of the tree that lead to it. */
-const CLUSTER_OVERHEAD_BYTES = 1000;
+/** The fields of a token. The last is 1 if the lines differ in it. */
+const START = 0;
+const END = 1;
+const HASH = 2;
+const IS_WILDCARD = 3;
+const FIELDS = 4;
+/** The cluster, its arrays and its place in the tree. */
+const CLUSTER_OVERHEAD_BYTES = 700;
 
 /** The offsets of a line in its buffer. */
 export interface LineBounds {
@@ -25,11 +29,9 @@ export class Cluster {
   readonly size: number;
   /** The first line, up to the last token that was read. */
   readonly #text: Uint8Array;
-  readonly #starts: Int32Array;
-  readonly #ends: Int32Array;
-  readonly #hashes: Int32Array;
-  /** 1 for each token in which the lines differ. */
-  readonly #isWildcard: Uint8Array;
+  /** The fields of each token. They share an array, because each array costs more than a line. */
+  readonly #fields: Int32Array;
+  readonly #count: number;
   readonly #isTruncated: boolean;
   #pattern: string | undefined;
 
@@ -37,16 +39,17 @@ export class Cluster {
     const { count, isTruncated } = tokens;
     this.counts = counts;
     this.#text = text.slice(start, isTruncated ? tokens.ends[count - 1]! : end);
-    this.#starts = tokens.starts.slice(0, count).map((offset) => offset - start);
-    this.#ends = tokens.ends.slice(0, count).map((offset) => offset - start);
-    this.#hashes = tokens.hashes.slice(0, count);
-    this.#isWildcard = tokens.masked.slice(0, count);
+    this.#fields = new Int32Array(FIELDS * count);
+    this.#count = count;
     this.#isTruncated = isTruncated;
     for (let index = 0; index < count; index++) {
+      this.#fields[FIELDS * index + START] = tokens.starts[index]! - start;
+      this.#fields[FIELDS * index + END] = tokens.ends[index]! - start;
+      this.#fields[FIELDS * index + HASH] = tokens.hashes[index]!;
       // A pattern is a string, so a token with invalid UTF-8 must be a wildcard.
-      if (!this.#isValidUtf8(index)) this.#isWildcard[index] = 1;
+      if (tokens.masked[index] === 1 || !this.#isValidUtf8(index)) this.#fields[FIELDS * index + IS_WILDCARD] = 1;
     }
-    this.size = this.#text.length + BYTES_PER_TOKEN * count + CLUSTER_OVERHEAD_BYTES;
+    this.size = this.#text.length + this.#fields.byteLength + CLUSTER_OVERHEAD_BYTES;
   }
 
   /**
@@ -63,17 +66,16 @@ export class Cluster {
    * skipped, and so are `masked` ones (numbers and IDs) where the cluster has a wildcard.
    */
   similarity({ count, masked, ignored, hashes }: Tokens): number {
-    const clusterHashes = this.#hashes;
-    if (count !== clusterHashes.length) return -1;
-    const isWildcard = this.#isWildcard;
+    if (count !== this.#count) return -1;
+    const fields = this.#fields;
     let comparedTokens = 0;
     let equalTokens = 0;
     let matches = true;
     for (let index = 0; index < count; index++) {
       if (ignored[index] === 1) continue;
-      if (isWildcard[index] === 0) {
+      if (fields[FIELDS * index + IS_WILDCARD] === 0) {
         comparedTokens++;
-        if (clusterHashes[index] === hashes[index]) equalTokens++;
+        if (fields[FIELDS * index + HASH] === hashes[index]) equalTokens++;
         else matches = false;
       } else if (masked[index] === 0) comparedTokens++;
     }
@@ -83,8 +85,8 @@ export class Cluster {
   /** Adds a line. Each token in which it differs becomes a wildcard. */
   addLine(tokens: Tokens, text: Uint8Array): void {
     for (let index = 0; index < tokens.count; index++) {
-      if (this.#isWildcard[index] === 1 || this.#isSameToken(tokens, text, index)) continue;
-      this.#isWildcard[index] = 1;
+      if (this.#fields[FIELDS * index + IS_WILDCARD] === 1 || this.#isSameToken(tokens, text, index)) continue;
+      this.#fields[FIELDS * index + IS_WILDCARD] = 1;
       this.#pattern = undefined;
     }
   }
@@ -98,18 +100,18 @@ export class Cluster {
   #format(): string {
     let pattern = "";
     let offset = 0;
-    for (let index = 0; index < this.#starts.length; index++) {
-      if (this.#isWildcard[index] === 0) continue;
-      pattern += fromUtf8(this.#text, offset, this.#starts[index]!) + WILDCARD;
-      offset = this.#ends[index]!;
+    for (let index = 0; index < this.#count; index++) {
+      if (this.#fields[FIELDS * index + IS_WILDCARD] === 0) continue;
+      pattern += fromUtf8(this.#text, offset, this.#fields[FIELDS * index + START]!) + WILDCARD;
+      offset = this.#fields[FIELDS * index + END]!;
     }
     pattern += fromUtf8(this.#text, offset, this.#text.length);
     return this.#isTruncated && !pattern.endsWith(WILDCARD) ? pattern + WILDCARD : pattern;
   }
 
   #isValidUtf8(index: number): boolean {
-    const start = this.#starts[index]!;
-    const end = this.#ends[index]!;
+    const start = this.#fields[FIELDS * index + START]!;
+    const end = this.#fields[FIELDS * index + END]!;
     for (let offset = start; offset < end; offset++) {
       if (this.#text[offset]! >= 0x80) return !fromUtf8(this.#text, start, end).includes("\ufffd");
     }
@@ -117,9 +119,9 @@ export class Cluster {
   }
 
   #isSameToken(tokens: Tokens, text: Uint8Array, index: number): boolean {
-    if (this.#hashes[index] !== tokens.hashes[index]) return false;
-    const start = this.#starts[index]!;
-    const size = this.#ends[index]! - start;
+    if (this.#fields[FIELDS * index + HASH] !== tokens.hashes[index]) return false;
+    const start = this.#fields[FIELDS * index + START]!;
+    const size = this.#fields[FIELDS * index + END]! - start;
     const from = tokens.starts[index]!;
     if (tokens.ends[index]! - from !== size) return false;
     for (let offset = 0; offset < size; offset++)
@@ -132,16 +134,16 @@ export class Cluster {
    * compared because the hash used to find the cluster can collide.
    */
   isSameShape(tokens: Tokens, text: Uint8Array, { start, end }: LineBounds): boolean {
-    if (tokens.count !== this.#hashes.length || tokens.isTruncated !== this.#isTruncated)
+    if (tokens.count !== this.#count || tokens.isTruncated !== this.#isTruncated)
       return false;
     let clusterOffset = 0;
     let lineOffset = start;
     for (let index = 0; index < tokens.count; index++) {
-      const gap = this.#starts[index]! - clusterOffset;
+      const gap = this.#fields[FIELDS * index + START]! - clusterOffset;
       if (tokens.starts[index]! - lineOffset !== gap) return false;
       for (let offset = 0; offset < gap; offset++)
         if (this.#text[clusterOffset + offset] !== text[lineOffset + offset]) return false;
-      clusterOffset = this.#ends[index]!;
+      clusterOffset = this.#fields[FIELDS * index + END]!;
       lineOffset = tokens.ends[index]!;
     }
     if (this.#isTruncated) return true;

@@ -11,6 +11,7 @@
  * A fallback branch takes lines without such a word, and new words once a node is full.
  */
 
+import { getOrInsert } from "../../model/maps.ts";
 import { BucketCounts } from "./bucket-counts.ts";
 import { Cluster, type LineBounds } from "./cluster.ts";
 import type { Tokens } from "./tokens.ts";
@@ -25,10 +26,8 @@ const MAX_LEAF_CLUSTERS = 16;
 /** The key of the fallback branch. It needs 33 bits, so that no 32-bit word hash can equal it. */
 const FALLBACK_KEY = 0x1_0000_0000;
 
-interface Node {
-  readonly children: Map<number, Node>;
-  readonly clusters: Cluster[];
-}
+/** The leaves of one shape, by their first word. */
+type Leaves = Map<number, Cluster[]>;
 
 export interface DrainOptions {
   /** How many ten-second buckets of line counts a cluster retains. */
@@ -36,7 +35,7 @@ export interface DrainOptions {
 }
 
 export class Drain {
-  readonly #root: Node = newNode();
+  readonly #shapes = new Map<number, Leaves>();
   readonly #options: DrainOptions;
   #clusterCount = 0;
 
@@ -54,30 +53,41 @@ export class Drain {
     const existing = addToBestCluster(leaf, tokens, text, line);
     if (existing !== undefined) return { cluster: existing, isNew: false };
     const cluster = new Cluster(tokens, text, line, new BucketCounts(this.#options.maxBuckets));
-    leaf.clusters.push(cluster);
+    leaf.push(cluster);
     this.#clusterCount++;
     return { cluster, isNew: true };
   }
 
   /** Like `add`, but never grows the tree: undefined when the line fits no existing cluster. */
   addToExisting(tokens: Tokens, text: Uint8Array, line: LineBounds): Cluster | undefined {
-    const words = this.#root.children.get(tokens.shape)?.children;
+    const words = this.#shapes.get(tokens.shape);
     const leaf = words?.get(hashFirstWord(tokens)) ?? words?.get(FALLBACK_KEY);
     return leaf && addToBestCluster(leaf, tokens, text, line);
   }
 
   *clusters(): Generator<Cluster> {
-    yield* clustersBelow(this.#root);
+    for (const leaves of this.#shapes.values()) for (const leaf of leaves.values()) yield* leaf;
   }
 
   /** Removes the matching clusters and any nodes left empty. */
   remove(shouldRemove: (cluster: Cluster) => boolean): void {
-    this.#clusterCount = prune(this.#root, shouldRemove);
+    this.#clusterCount = 0;
+    for (const [shape, leaves] of this.#shapes) {
+      for (const [word, leaf] of leaves) {
+        const kept = leaf.filter((cluster) => !shouldRemove(cluster));
+        this.#clusterCount += kept.length;
+        if (kept.length === 0) leaves.delete(word);
+        else leaves.set(word, kept);
+      }
+      if (leaves.size === 0) this.#shapes.delete(shape);
+    }
   }
 
-  #findLeaf(tokens: Tokens): Node {
-    const node = getOrCreateChild(this.#root, tokens.shape, Number.POSITIVE_INFINITY);
-    return getOrCreateChild(node, hashFirstWord(tokens), MAX_CHILDREN);
+  #findLeaf(tokens: Tokens): Cluster[] {
+    const leaves = getOrInsert(this.#shapes, tokens.shape, () => new Map());
+    const word = hashFirstWord(tokens);
+    const key = leaves.size < MAX_CHILDREN || leaves.has(word) ? word : FALLBACK_KEY;
+    return getOrInsert(leaves, key, () => []);
   }
 }
 
@@ -87,21 +97,21 @@ export interface AddResult {
 }
 
 function addToBestCluster(
-  leaf: Node,
+  leaf: readonly Cluster[],
   tokens: Tokens,
   text: Uint8Array,
   line: LineBounds,
 ): Cluster | undefined {
   let best: Cluster | undefined;
   let similarity = -1;
-  for (const cluster of leaf.clusters) {
+  for (const cluster of leaf) {
     const score = cluster.similarity(tokens);
     if (score <= similarity || !cluster.isSameShape(tokens, text, line)) continue;
     best = cluster;
     similarity = score;
     if (score === 1) break;
   }
-  if (similarity < MIN_SIMILARITY && leaf.clusters.length < MAX_LEAF_CLUSTERS) return undefined;
+  if (similarity < MIN_SIMILARITY && leaf.length < MAX_LEAF_CLUSTERS) return undefined;
   best?.addLine(tokens, text);
   return best;
 }
@@ -112,37 +122,4 @@ function hashFirstWord({ count, masked, ignored, hashes }: Tokens): number {
     if (masked[index] === 0 && ignored[index] === 0) return hashes[index]!;
   }
   return FALLBACK_KEY;
-}
-
-function newNode(): Node {
-  return { children: new Map(), clusters: [] };
-}
-
-function getOrCreateChild({ children }: Node, key: number, maxChildren: number): Node {
-  const existing = children.get(key);
-  if (existing !== undefined) return existing;
-  if (key !== FALLBACK_KEY && children.size >= maxChildren) {
-    return getOrCreateChild({ children, clusters: [] }, FALLBACK_KEY, Number.POSITIVE_INFINITY);
-  }
-  const child = newNode();
-  children.set(key, child);
-  return child;
-}
-
-function* clustersBelow({ clusters, children }: Node): Generator<Cluster> {
-  yield* clusters;
-  for (const child of children.values()) yield* clustersBelow(child);
-}
-
-/** Returns the number of clusters left below the node. */
-function prune(node: Node, shouldRemove: (cluster: Cluster) => boolean): number {
-  const kept = node.clusters.filter((cluster) => !shouldRemove(cluster));
-  node.clusters.splice(0, node.clusters.length, ...kept);
-  let count = kept.length;
-  for (const [key, child] of node.children) {
-    const below = prune(child, shouldRemove);
-    if (below === 0) node.children.delete(key);
-    count += below;
-  }
-  return count;
 }

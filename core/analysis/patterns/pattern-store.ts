@@ -5,7 +5,7 @@
  * the earlier patterns from stored lines.
  */
 
-import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
+import { getViews } from "../../lib/bytes/block-views.ts";
 import { compileSelectors } from "../../lib/labels/label-policy.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../lib/labels/matcher.ts";
@@ -85,14 +85,14 @@ export class PatternStore implements PatternSource {
   }
 
   /** Adds the rows of a push. The store keeps no reference to the push's buffer. */
-  observe(tenant: Tenant, stream: StreamId, rows: Block): void {
+  observe(tenant: Tenant, stream: StreamId, rows: Block, first = 0, endRow = rows.rows): void {
     const { maxLineBytes } = this.#settings;
     const { text, starts, ends } = rows;
     const state = this.#getOrCreateStream(tenant, stream);
-    const timeHalves = toLanes(rows.times);
+    const timeHalves = getViews(rows).lanes;
     const tokens = this.#tokens;
     this.#levels.start(rows, stream.labels);
-    for (let row = 0; row < rows.rows; row++) {
+    for (let row = first; row < endRow; row++) {
       const start = starts[row]!;
       const end = ends[row]!;
       if (end === start || end - start > maxLineBytes) continue;

@@ -12,11 +12,11 @@ test("observeAcceptedRows() passes each accepted row once, in slices", async () 
   const stream = { labels: [], fingerprint: 1n };
   const observed: number[][] = [];
   await observeAcceptedRows(
-    (_tenant, _stream, { times }) => void observed.push(Array.from(times, Number)),
+    (_tenant, _stream, { times }, first, end) => void observed.push(Array.from(times.slice(first, end), Number)),
     SINGLE_TENANT,
-    [{ stream, rows }],
+    [{ stream, batch: rows, first: 5, end: rows.rows }],
     new SimClock(),
   );
-  assert.deepEqual(observed.flat(), all);
+  assert.deepEqual(observed.flat(), all.slice(5));
   assert.ok(observed.every(({ length }) => length < all.length / 2));
 });

@@ -7,10 +7,10 @@ import { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { sliceRows } from "../../storage/chunk/replicas.ts";
+import type { RowRange } from "../../model/row-range.ts";
 
 /** Receives accepted rows. Their bytes are valid only until the push ends. */
-export type ObserveRows = (tenant: Tenant, stream: StreamId, rows: Block) => void;
+export type ObserveRows = (tenant: Tenant, stream: StreamId, batch: Block, first: number, end: number) => void;
 
 /** The number of rows passed to the observer before checking whether to yield to the event loop. */
 const ROWS_PER_SLICE = 4096;
@@ -18,14 +18,13 @@ const ROWS_PER_SLICE = 4096;
 export async function observeAcceptedRows(
   observe: ObserveRows,
   tenant: Tenant,
-  accepted: Iterable<{ readonly stream: StreamId; readonly rows: Block }>,
+  accepted: Iterable<RowRange & { readonly stream: StreamId }>,
   clock: Clock,
 ): Promise<void> {
   const pacer = new Pacer(clock, undefined, "ingest");
-  for (const { stream, rows } of accepted) {
-    for (let first = 0; first < rows.rows; first += ROWS_PER_SLICE) {
-      const end = Math.min(rows.rows, first + ROWS_PER_SLICE);
-      observe(tenant, stream, end - first === rows.rows ? rows : sliceRows(rows, first, end));
+  for (const { stream, batch, first, end } of accepted) {
+    for (let row = first; row < end; row += ROWS_PER_SLICE) {
+      observe(tenant, stream, batch, row, Math.min(end, row + ROWS_PER_SLICE));
       const pause = pacer.step();
       if (pause !== undefined) await pause;
     }

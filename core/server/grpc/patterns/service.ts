@@ -14,6 +14,7 @@ import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
 import { parseSelector } from "../../../logql/syntax/parse.ts";
 import { nsToMs } from "../../../model/time.ts";
+import { rangeOf } from "../../../model/row-range.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { PatternRequest } from "../../../ports/patterns.ts";
 import type { Pusher } from "../../../ports/pusher.ts";
@@ -48,10 +49,10 @@ export function servePatternIngester(store: PatternStore, clock: Clock): RpcHand
   const streamCache = new StreamCache();
   const observer: Pusher = {
     push: (tenant, streams) => {
-      const accepted = streams.map(({ labelText, rows }) => ({
-        stream: streamCache.fromText(labelText),
-        rows,
-      }));
+      const accepted = streams.map((pushed) => {
+        const { batch, first, end } = rangeOf(pushed);
+        return { stream: streamCache.fromText(pushed.labelText), batch, first, end };
+      });
       return observeAcceptedRows(store.observe.bind(store), tenant, accepted, clock);
     },
   };
