@@ -47,7 +47,8 @@ export class Cluster {
       this.#fields[FIELDS * index + END] = tokens.ends[index]! - start;
       this.#fields[FIELDS * index + HASH] = tokens.hashes[index]!;
       // A pattern is a string, so a token with invalid UTF-8 must be a wildcard.
-      if (tokens.masked[index] === 1 || !this.#isValidUtf8(index)) this.#fields[FIELDS * index + IS_WILDCARD] = 1;
+      if (tokens.masked[index] === 1 || !this.#isValidUtf8(index))
+        this.#fields[FIELDS * index + IS_WILDCARD] = 1;
     }
     this.size = this.#text.length + this.#fields.byteLength + CLUSTER_OVERHEAD_BYTES;
   }
@@ -85,7 +86,11 @@ export class Cluster {
   /** Adds a line. Each token in which it differs becomes a wildcard. */
   addLine(tokens: Tokens, text: Uint8Array): void {
     for (let index = 0; index < tokens.count; index++) {
-      if (this.#fields[FIELDS * index + IS_WILDCARD] === 1 || this.#isSameToken(tokens, text, index)) continue;
+      if (
+        this.#fields[FIELDS * index + IS_WILDCARD] === 1 ||
+        this.#isSameToken(tokens, text, index)
+      )
+        continue;
       this.#fields[FIELDS * index + IS_WILDCARD] = 1;
       this.#pattern = undefined;
     }
@@ -134,8 +139,7 @@ export class Cluster {
    * compared because the hash used to find the cluster can collide.
    */
   isSameShape(tokens: Tokens, text: Uint8Array, { start, end }: LineBounds): boolean {
-    if (tokens.count !== this.#count || tokens.isTruncated !== this.#isTruncated)
-      return false;
+    if (tokens.count !== this.#count || tokens.isTruncated !== this.#isTruncated) return false;
     let clusterOffset = 0;
     let lineOffset = start;
     for (let index = 0; index < tokens.count; index++) {

@@ -50,7 +50,6 @@ const OPENING = message({
   pass: [8, STREAM_PASS],
   /** 0 has all owned streams described. */
   minUnlisted: [9, uint],
-  /** Lets undescribed streams be read by their runs, as the hint of that name does. */
 });
 
 const TIME = message({ time: [1, int64] });
@@ -71,6 +70,8 @@ export const SNAPSHOT_REQUEST = message({
   omitsDigests: [8, bool],
   /** A bitmap of positions. */
   outlined: [9, bytes],
+  /** For `describe`: some streams are read here because their owner has not responded. */
+  standsIn: [10, bool],
 });
 
 const STREAMS = message({

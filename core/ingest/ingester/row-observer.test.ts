@@ -12,7 +12,8 @@ test("observeAcceptedRows() passes each accepted row once, in slices", async () 
   const stream = { labels: [], fingerprint: 1n };
   const observed: number[][] = [];
   await observeAcceptedRows(
-    (_tenant, _stream, { times }, first, end) => void observed.push(Array.from(times.slice(first, end), Number)),
+    (_tenant, _stream, { times }, first, end) =>
+      void observed.push(Array.from(times.slice(first, end), Number)),
     SINGLE_TENANT,
     [{ stream, batch: rows, first: 5, end: rows.rows }],
     new SimClock(),

@@ -5,12 +5,18 @@
 
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { Block, StreamId } from "../../model/block.ts";
+import type { RowRange } from "../../model/row-range.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { RowRange } from "../../model/row-range.ts";
 
 /** Receives accepted rows. Their bytes are valid only until the push ends. */
-export type ObserveRows = (tenant: Tenant, stream: StreamId, batch: Block, first: number, end: number) => void;
+export type ObserveRows = (
+  tenant: Tenant,
+  stream: StreamId,
+  batch: Block,
+  first: number,
+  end: number,
+) => void;
 
 /** The number of rows passed to the observer before checking whether to yield to the event loop. */
 const ROWS_PER_SLICE = 4096;

@@ -52,6 +52,7 @@ export async function describeCopies(
   const { select, clock } = options;
   select.memory?.reserve(DISPUTED_COPY_BYTES * groups.reduce((sum, { length }) => sum + length, 0));
   const defers = shouldDeferLabels(groups.length, select);
+  for (const [first] of groups) if (!isOwned(first!)) first!.listing.snapshot.standsIn = true;
   const describe = async (copy: Copy<Listing>) =>
     toCopy(copy, await copy.listing.snapshot.describe(copy.position), defers, options);
   const compared = await Promise.all(groups.map((group) => Promise.all(group.map(describe))));

@@ -110,6 +110,8 @@ const WHOLE_RANGE = { minTime: 0n, maxTime: 0n };
  * final message with `isLast`.
  */
 export class Snapshot implements RemoteReader {
+  /** Set if this ingester is read in place of an owner that has not responded. */
+  standsIn = false;
   readonly #requests = new AsyncQueue<Request>();
   readonly #responses: AsyncGenerator<SnapshotResponse>;
   readonly #mutex = new Semaphore(1);
@@ -238,7 +240,7 @@ export class Snapshot implements RemoteReader {
     return this.#exchange(async () => {
       const streams = new Map<number, StreamDescription>();
       const distinct = Array.from(new Set(positions), (stream) => ({ stream, ...WHOLE_RANGE }));
-      this.#send({ describe: true, omitsDigests }, distinct);
+      this.#send({ describe: true, omitsDigests, standsIn: this.standsIn }, distinct);
       await this.#receive(this.#maxMissed, (response) => this.#addStreams(response, streams));
       if (positions.some((position) => !streams.has(position)))
         throw new Corrupt("the ingester has not described every stream");

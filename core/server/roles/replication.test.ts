@@ -161,6 +161,22 @@ test("only the owner of a stream indexes its recent lines", async () => {
   assert.equal(sum(groups.map(({ group }) => group.rows)), pods.lines.length);
 });
 
+test("a replica indexes a stream if its owner is absent, but not if that lacks a push", async () => {
+  const pods = await new Pods().start();
+  const countStandIns = () =>
+    pods.members
+      .flatMap(({ running }) => [...(running?.server.ingester?.ingester.instances() ?? [])])
+      .flatMap((instance) => [...instance.streams()])
+      .filter(({ answeredMs }) => answeredMs !== undefined).length;
+  await pods.push(90);
+  await pods.pushWithout(pods.members[1]!, 90);
+  await pods.assertFinds("metric");
+  assert.equal(countStandIns(), 0);
+  pods.cluster.kill(pods.members[1]!);
+  await pods.assertFinds("metric");
+  assert.ok(countStandIns() > 0);
+});
+
 test("a small tenant has one owner, and several from when it grows until hours later", async () => {
   configureFastPaths("smallTenants.maxBytes=20000");
   const pods = await new Pods().start();

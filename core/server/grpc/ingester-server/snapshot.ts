@@ -161,6 +161,7 @@ class Snapshot {
   readonly #streams: (StreamSpans | undefined)[];
   #lines: SnapshotLines | undefined;
   #aggregations = 0;
+  #standsIn = false;
 
   constructor(copies: StreamCopies, scan: Scan, deps: SnapshotDeps) {
     this.#copies = copies;
@@ -239,6 +240,7 @@ class Snapshot {
 
   async *respond(request: SnapshotRequest, windows: StreamWindow[]): AsyncGenerator<Response> {
     const { work, page, maxBytes, describe, omitsDigests } = request;
+    this.#standsIn ||= request.standsIn;
     if (describe) {
       const positions = windows.map(({ stream }) => stream);
       return yield* this.#describe(positions, { withDigests: !omitsDigests, last: {} });
@@ -307,7 +309,10 @@ class Snapshot {
     };
   }
 
-  /** A replica that is asked for most of a stream is standing in for its owner, and should index it. */
+  /**
+   * A replica that is asked for most of a stream in place of its owner should index it. One that only
+   * has the newest push first should not.
+   */
   readonly #readSnapshot = ({ stream: position, minTime, maxTime }: StreamWindow): StreamSpans => {
     const { clock } = this.#deps;
     const { select } = this.#scan;
@@ -317,7 +322,8 @@ class Snapshot {
       spans: this.#copies.getChunks(position).map(({ span }) => span),
     });
     const { spans } = listed;
-    if (this.#copies.summaries.rank(position) === 0 || spans.length === 0) return listed;
+    if (!this.#standsIn || this.#copies.summaries.rank(position) === 0 || spans.length === 0)
+      return listed;
     const start = maxBigInt(select.from, spans[0]!.minTime);
     const end = minBigInt(select.through, spans.at(-1)!.maxTime);
     if (2n * (maxTime - minTime) >= end - start) stream.answeredMs = clock.ticksMs();
