@@ -5,6 +5,7 @@
 
 import { LineBounds, rowTexts } from "../../core/analysis/logfile/line-splitter.ts";
 import { joinEvents } from "../../core/analysis/logfile/multiline.ts";
+import { areJsonRecords } from "../../core/analysis/logfile/record-pieces.ts";
 import {
   isHeader,
   type RecordFormat,
@@ -78,9 +79,12 @@ export async function* readFileLines(
         if (file.formatWarning !== undefined)
           yield selected.map((line) => ({ ...line, isUnknownFormat: true }));
         else if (reader.records !== undefined) yield withRecords(selected, reader.records);
-        else if (labels.hasPieces && !reader.isMultiline)
-          yield (records ??= new RecordMarker(labels.state.isTimed === true)).add(selected);
-        else yield [...(records?.finish() ?? []), ...selected];
+        else if (labels.hasPieces && !reader.isMultiline) {
+          const isTimed = labels.state.isTimed === true;
+          records ??= new RecordMarker(isTimed);
+          const areStarts = !isTimed && areJsonRecords(text, bounds);
+          yield areStarts ? records.addStarts(selected) : records.add(selected);
+        } else yield [...(records?.finish() ?? []), ...selected];
       }
       const rest = records?.finish() ?? [];
       if (rest.length > 0) yield rest;

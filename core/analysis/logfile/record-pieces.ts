@@ -5,6 +5,7 @@
  * The records are those that the collector joins. A line is judged by the lines before it alone,
  * so the result does not depend on where a buffer ends.
  */
+
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { CRI_LINE } from "../../lib/log-format/container-lines.ts";
 import { lineLevel } from "../../lib/log-format/line-level.ts";
@@ -23,8 +24,12 @@ import {
 } from "../../lib/log-format/timed-record.ts";
 import { findSyntax, isFrame, isRecord, mayShowTrace } from "../../lib/log-format/trace-syntax.ts";
 import { dockerMessage } from "../../lib/log-format/unwrap.ts";
+import type { Rows } from "./line-splitter.ts";
 
 const NEWLINE = 10;
+const QUOTE = 0x22;
+const LETTER_L = 0x6c;
+const OPEN_BRACE = 0x7b;
 const SAMPLE_BYTES = 1 << 16;
 /** A build log with some timestamps has more lines than this outside of records. */
 const MAX_SHARE_OUTSIDE = 0.25;
@@ -224,6 +229,19 @@ export class PieceFinder {
   #findNextLine(start: number): number {
     return this.#text.indexOf(NEWLINE, start) + 1 || this.#text.length;
   }
+}
+
+/**
+ * Whether all rows match JSON_RECORD, and so each starts a record in a log that is not timed. It
+ * reads a few bytes of a row, which is much faster than to test a string. It may miss some.
+ */
+export function areJsonRecords(text: Uint8Array, { starts, count }: Rows): boolean {
+  for (let row = 0; row < count; row++) {
+    const start = starts[row]!;
+    if (text[start] !== OPEN_BRACE || text[start + 1] !== QUOTE) return false;
+    if (text[start + 2] === LETTER_L && text[start + '{"log'.length] === QUOTE) return false;
+  }
+  return true;
 }
 
 /** Whether a line starts a record, whatever precedes it. */

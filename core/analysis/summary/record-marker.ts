@@ -24,6 +24,11 @@ export class RecordMarker {
     return ended;
   }
 
+  /** Like `add`, for lines that each start a record. Only the last can be continued. */
+  addStarts(lines: readonly SummaryLine[]): SummaryLine[] {
+    return this.add(lines.slice(-1)).concat(lines.slice(0, -1));
+  }
+
   /** Returns the lines of the last record. */
   finish(): SummaryLine[] {
     const ended: SummaryLine[] = [];
