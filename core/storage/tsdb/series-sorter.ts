@@ -39,8 +39,14 @@ interface SeriesItem {
   readonly group: number;
   readonly high: number;
   readonly low: number;
-  /** A count and that many symbol IDs, then a count and that many chunks. */
+  /** A count and that many symbol IDs, then lists of chunks, each after its size and its count. */
   readonly body: Uint8Array;
+}
+
+/** A series that still takes the chunks of further files. */
+interface OpenSeries extends Omit<SeriesItem, "body"> {
+  readonly ids: readonly number[];
+  readonly body: ByteWriter;
 }
 
 /** The heap size of an item or a dictionary entry, without its text or bytes. */
@@ -55,13 +61,17 @@ export class SeriesSorter {
   readonly #symbols: ExternalSort<SymbolItem>;
   readonly #series: ExternalSort<SeriesItem>;
   readonly #dictionary = new Map<string, number>();
-  readonly #body = new ByteWriter();
+  /** By the low half of the fingerprint. Most series are in many files, and so are sorted only once. */
+  readonly #open = new Map<number, OpenSeries>();
+  readonly #openMemory: MemoryReservation;
+  #openBytes = 0;
   #dictionaryBytes = 0;
   #idCount = 0;
 
   constructor(scratch: Scratch) {
     this.#scratch = scratch;
     this.#memory = scratch.memory.child();
+    this.#openMemory = scratch.memory.child();
     this.#symbols = new ExternalSort(SYMBOL_FORMAT, scratch);
     this.#series = new ExternalSort(SERIES_FORMAT, scratch);
   }
@@ -83,19 +93,48 @@ export class SeriesSorter {
 
   /** Adds a series whose `labelSymbols` are IDs. */
   add(group: number, series: Omit<RawSeries, "reference">): void {
-    const { labelSymbols, labelCount, chunks } = series;
-    const body = this.#body;
-    body.reset();
-    body.uvarint(2 * labelCount);
-    for (let index = 0; index < 2 * labelCount; index++) body.uvarint(labelSymbols[index]!);
-    body.uvarint(series.chunkCount);
-    body.slice(chunks.bytes, chunks.offset, chunks.end);
-    const { fingerprintHigh: high, fingerprintLow: low } = series;
+    const { labelSymbols, labelCount, chunks, fingerprintHigh: high, fingerprintLow: low } = series;
+    const size = chunks.end - chunks.offset;
+    let open = this.#open.get(low | 0);
+    let isSame = open?.group === group && open.high === high && open.ids.length === 2 * labelCount;
+    for (let index = 0; isSame && index < 2 * labelCount; index++)
+      isSame = open!.ids[index] === labelSymbols[index];
+    if (open === undefined || !isSame) {
+      if (open !== undefined) this.#close(open);
+      const ids: number[] = [];
+      open = { group, high, low, ids, body: new ByteWriter(8 * labelCount + size + 16) };
+      open.body.uvarint(2 * labelCount);
+      for (let index = 0; index < 2 * labelCount; index++) {
+        ids.push(labelSymbols[index]!);
+        open.body.uvarint(labelSymbols[index]!);
+      }
+      this.#open.set(low | 0, open);
+      this.#openBytes += 2 * ITEM_BYTES + 24 * labelCount;
+    }
+    open.body.uvarint(size);
+    open.body.uvarint(series.chunkCount);
+    open.body.slice(chunks.bytes, chunks.offset, chunks.end);
+    this.#openBytes += 1.5 * (size + 2);
+    if (this.#openBytes >= this.#scratch.bufferBytes) this.#closeAll();
+    else if (this.#openBytes > this.#openMemory.usedBytes)
+      this.#openMemory.resize(1.25 * this.#openBytes);
+  }
+
+  #close({ group, high, low, body }: OpenSeries): void {
     this.#series.add({ group, high, low, body: body.take() });
+  }
+
+  #closeAll(): void {
+    const all = [...this.#open.values()];
+    this.#open.clear();
+    this.#openBytes = 0;
+    this.#openMemory.resize(0);
+    for (const open of all) this.#close(open);
   }
 
   /** Nothing can be added afterwards. */
   *finish(): Steps<SortedSeries> {
+    this.#closeAll();
     this.#clearDictionary();
     this.#memory.resize(BYTES_PER_ID * this.#idCount);
     const texts = this.#scratch.createBuffer();
@@ -173,9 +212,15 @@ export class SortedSeries {
           variant.chunks.clear();
           variants.push(variant);
         }
-        readChunkColumns(cursor, cursor.uvarint(), variant.chunks);
-        if (cursor.remaining > 0)
-          throw new Corrupt(`${cursor.remaining} bytes after the chunks of a series`);
+        while (cursor.remaining > 0) {
+          const size = cursor.uvarint();
+          const count = cursor.uvarint();
+          const list = new ByteCursor(cursor.bytes, cursor.offset, cursor.offset + size);
+          cursor.skip(size);
+          readChunkColumns(list, count, variant.chunks);
+          if (list.remaining > 0)
+            throw new Corrupt(`${list.remaining} bytes after the chunks of a series`);
+        }
         this.#next = this.#items.next().value;
       } while (this.#next !== undefined && SERIES_FORMAT.compare(first, this.#next) === 0);
       if (variants.length > 1) variants.sort((a, b) => compareRanks(a.ranks, b.ranks));
