@@ -72,7 +72,7 @@ export const FAST_PATHS = {
   /** Remote ingesters aggregate their own lines. */
   pushdown: new FastPath({}),
   /** Of so many streams, an ingester describes only those that the querier must look at. */
-  unlistedStreams: new FastPath({ minStreams: 8 }),
+  unlistedStreams: new FastPath({ minStreams: 64 }),
   /** Other queriers aggregate shares of the stored lines. One that is this late is also run here. */
   spread: new FastPath({ minBytes: 64 << 20, graceMs: 2000 }),
   /**

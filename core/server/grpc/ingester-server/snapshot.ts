@@ -176,8 +176,10 @@ class Snapshot {
    */
   *list({ describes }: { describes: boolean }): Generator<Response> {
     const { getStatus, uploaded, ingester } = this.#deps;
-    const { select, opening, isUnlisted } = this.#scan;
+    const { select, opening } = this.#scan;
     const { owned, partlyStored, outlines } = this.#copies;
+    // Outlined streams are aggregated apart from the others, which costs more than describing a few.
+    const isUnlisted = this.#scan.isUnlisted && outlines.length >= opening.minUnlisted;
     const listed = isUnlisted ? [...partlyStored] : owned;
     // The owners of the other copies probably describe as large a part.
     const listedFraction = listed.length / Math.max(1, owned.length);
@@ -204,6 +206,7 @@ class Snapshot {
    */
   async *sendFirstPage({ limit, maxBytes }: PageRequest): AsyncGenerator<Response> {
     const windows = this.#listOwnedWindows();
+    if (windows.length === 0) return yield { isLast: true };
     const share = Math.min(limit, Math.ceil(SHARE_MARGIN * limit * this.#estimateOwnedFraction()));
     const { select, opening } = this.#scan;
     const { partialResults: region } = this.#deps;
