@@ -116,6 +116,27 @@ export function createRoles({ folder, s3Url, nowSeconds }: Site): Topology {
   };
 }
 
+/** Three whole servers with the wiring of `--join`. */
+export function createMembers({ folder, s3Url }: Site): Topology {
+  const members = INGESTERS;
+  return {
+    members,
+    groups: { write: members, read: members, ingesters: members, ringWatchers: members },
+    configure: (name, layout) =>
+      mergeSettings(
+        baseSettings({ folder: join(folder, name), s3Url }, layout.getAddress(name).port),
+        {
+          common: {
+            replication_factor: 3,
+            ring: { kvstore: { store: "memberlist" }, instance_id: name },
+          },
+          ingester: { lifecycler: { membership: "cluster" } },
+          memberlist: gossipSettings(name, layout),
+        },
+      ),
+  };
+}
+
 /** The three replicas of our Helm chart, without its delays and rate limits. */
 export function createChartReplicas({ folder, s3Url }: Site): Topology {
   const chart = createChart(folder, { endpoint: s3Url, keys: TEST_KEYS });

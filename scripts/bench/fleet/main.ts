@@ -96,7 +96,8 @@ production: the small pushes of 50 nodes, a dashboard, a kill and a flush
   --batch N        seconds of lines in each push while loading; default: 1
   --limit MIB      the memory limit, at which the server is killed
   --kill-after N   also kill an ingester in minute N of the load; not VictoriaLogs
-  --roles          the reference roles under their limits; not VictoriaLogs`;
+  --roles          the reference roles under their limits; not VictoriaLogs
+  --members        three members, as with --join; not VictoriaLogs`;
 
 const PEER_MODULE = "github.com/VictoriaMetrics/VictoriaLogs/app/victoria-logs@v1.52.2";
 
@@ -114,6 +115,7 @@ const options = {
   limit: stringOption,
   "kill-after": stringOption,
   roles: booleanOption,
+  members: booleanOption,
   loki: stringOption,
   logs: stringOption,
   seed: stringOption,
@@ -245,11 +247,12 @@ async function* runProduction(folder: string): AsyncGenerator<Column> {
     speed: integerFlag("speed", 3, 1000),
     batchSeconds: integerFlag("batch", 1, 600),
     limitMib: flags.limit === undefined ? undefined : integerFlag("limit", 1, 1e6),
-    hasRoles: flags.roles,
+    cluster: flags.roles ? "roles" : flags.members ? "members" : undefined,
   });
   if (plan.adHocQueries.length === 0) exitWithUsageError(`no family matches ${only}`);
   for (const [name, subject] of subjects)
-    if (!flags.roles || subject.program) yield await measureProduction(name, subject, plan, folder);
+    if (!plan.cluster || subject.program)
+      yield await measureProduction(name, subject, plan, folder);
 }
 
 async function* runOwn(folder: string): AsyncGenerator<Column> {

@@ -12,7 +12,7 @@ import { MIB, REFERENCE_LIMITS_MIB } from "../../harness/testbed.ts";
 import { post } from "../load.ts";
 import { inspectResponse, sendQuery, type TimedResponse, timeRequest } from "./client.ts";
 import { waitUntil } from "./cluster-deployment.ts";
-import { createRoles } from "./cluster-topologies.ts";
+import { createMembers, createRoles } from "./cluster-topologies.ts";
 import { FAMILIES_WITHOUT_PANEL, LAST_HOUR } from "./live-plan.ts";
 import { type FleetSize, NODES, NodeAgents, sampleServices } from "./node-agents.ts";
 import { ALL_STREAMS, drawQueries, moveToWindow, type Query } from "./queries.ts";
@@ -48,8 +48,8 @@ export interface ProductionOptions extends Omit<FleetSize, "podSeconds"> {
   readonly killAfterMinutes: number | undefined;
   /** The memory limit of a single process. */
   readonly limitMib: number | undefined;
-  /** Whether to run the reference roles under their limits instead. */
-  readonly hasRoles: boolean;
+  /** The reference roles have their own limits. Each of three members has `limitMib`. */
+  readonly cluster: "roles" | "members" | undefined;
   readonly only: RegExp;
 }
 
@@ -77,9 +77,9 @@ export async function measureProduction(
   parentFolder: string,
 ): Promise<Column> {
   const folder = join(parentFolder, name);
-  const bucket = plan.hasRoles ? new SlowS3() : undefined;
+  const bucket = plan.cluster && new SlowS3();
   const getLimitMib = (member: string) =>
-    plan.hasRoles ? REFERENCE_LIMITS_MIB[member.replace(/-\d+$/, "")] : plan.limitMib;
+    plan.cluster === "roles" ? REFERENCE_LIMITS_MIB[member.replace(/-\d+$/, "")] : plan.limitMib;
   // These periods are in real time, and so must pass as fast as the load does. A load in batches
   // only prepares the phases at the real pace, which should not have many times the periodic work.
   const speed = plan.batchSeconds > 1 ? 1 : plan.speed;
@@ -94,7 +94,8 @@ export async function measureProduction(
     compactor: { compaction_interval: scale(600) },
   };
   const nowSeconds = Math.floor(Date.now() / 1000);
-  const roles = bucket && createRoles({ folder, s3Url: bucket.url, nowSeconds });
+  const create = plan.cluster === "roles" ? createRoles : createMembers;
+  const roles = bucket && create({ folder, s3Url: bucket.url, nowSeconds });
   const server = await (roles && subject.program
     ? startTopology(subject.program, folder, getLimitMib, {
         ...roles,
@@ -168,7 +169,7 @@ class ProductionRun {
   }
 
   get #walFolder(): string {
-    return join(this.#folder, this.#plan.hasRoles ? "ingester-0" : "", "wal");
+    return join(this.#folder, this.#plan.cluster ? "ingester-0" : "", "wal");
   }
 
   async #killIngester(title: string): Promise<void> {
