@@ -20,11 +20,13 @@ const LARGE_BATCH_BYTES = 32 << 10;
 /** Pushes are gathered for this long, or until they have this size. */
 const GATHER_MS = 40;
 const GATHERED_BYTES = 512 << 10;
-/** Gathering is judged once in this period, and begins only if the period has had so many pushes. */
+/** Gathering needs this many pushes a second, which are counted for at least REVIEW_MS. */
+const MIN_PUSH_RATE = 30;
 const REVIEW_MS = 2000;
-const MIN_PUSHES_PER_REVIEW = 60;
-/** The second halves of the waits must get at least this fraction of the pushes of the first halves. */
-const MIN_LATE_FRACTION = 2 / 3;
+/** It ends when under this fraction of the recent waits were worthwhile. A trial has two chances. */
+const MIN_SCORE = 0.3;
+const TRIAL_SCORE = 0.32;
+const SCORE_DECAY = 0.95;
 const MAX_RETRY_MS = 64_000;
 
 /** The pushes that wait for the next write. */
@@ -85,14 +87,12 @@ export class CommitDelay {
  * evenly during a wait. Clients that wait for their acknowledgement all arrive at its beginning.
  */
 class Gathering {
-  #isOn = false;
+  #score = 0;
   #reviewMs: number;
   #retryMs = REVIEW_MS;
-  #waitStartMs: number | undefined;
-  /** The pushes since the last review: all, and those in the two halves of waits. */
-  #pushes = 0;
-  #early = 0;
-  #late = 0;
+  #pushesSinceReview = 0;
+  /** The current wait, with the pushes that have arrived in its two halves. */
+  #wait: { readonly startMs: number; early: number; late: number } | undefined;
 
   constructor(nowMs: number) {
     this.#reviewMs = nowMs;
@@ -101,33 +101,35 @@ class Gathering {
   /** Returns whether this write should gather pushes. */
   beginWait(nowMs: number): boolean {
     const elapsedMs = nowMs - this.#reviewMs;
-    if (elapsedMs >= (this.#isOn ? REVIEW_MS : this.#retryMs)) {
-      if (this.#isOn) this.#retryMs = REVIEW_MS;
-      this.#isOn = this.#pushes / elapsedMs >= MIN_PUSHES_PER_REVIEW / REVIEW_MS;
+    const wasOn = this.#score >= MIN_SCORE;
+    if (elapsedMs >= (wasOn ? REVIEW_MS : this.#retryMs)) {
+      const isBusy = 1000 * this.#pushesSinceReview >= MIN_PUSH_RATE * elapsedMs;
+      this.#score = isBusy ? Math.max(TRIAL_SCORE, this.#score) : 0;
+      if (wasOn) this.#retryMs = REVIEW_MS;
       this.#reviewMs = nowMs;
-      // A trial ends with its first bad wait, but later chance must not end it so easily.
-      this.#early /= 2;
-      this.#late /= 2;
-      this.#pushes = 0;
+      this.#pushesSinceReview = 0;
     }
-    if (this.#isOn) this.#waitStartMs = nowMs;
-    return this.#isOn;
+    if (this.#score < MIN_SCORE) return false;
+    this.#wait = { startMs: nowMs, early: 0, late: 0 };
+    return true;
   }
 
   countPush(nowMs: number): void {
-    this.#pushes++;
-    const waitedMs = nowMs - (this.#waitStartMs ?? Number.NEGATIVE_INFINITY);
-    if (waitedMs < GATHER_MS / 2) this.#early++;
-    else if (waitedMs < GATHER_MS) this.#late++;
+    this.#pushesSinceReview++;
+    const wait = this.#wait;
+    if (wait === undefined || nowMs >= wait.startMs + GATHER_MS) return;
+    if (nowMs < wait.startMs + GATHER_MS / 2) wait.early++;
+    else wait.late++;
   }
 
+  /** Each wait counts alike, or the rush after a stall of the process would outweigh many. */
   endWait(): void {
-    if (this.#waitStartMs === undefined) return;
-    this.#waitStartMs = undefined;
-    if (this.#late > MIN_LATE_FRACTION * (this.#early - 1) && this.#late >= 1) return;
-    this.#isOn = false;
-    this.#early = this.#late = 0;
-    this.#retryMs = Math.min(MAX_RETRY_MS, 2 * this.#retryMs);
+    if (this.#wait === undefined) return;
+    const { early, late } = this.#wait;
+    this.#wait = undefined;
+    const wasWorthwhile = late > 0 && 3 * (late + 1) > 2 * early;
+    this.#score = SCORE_DECAY * this.#score + (1 - SCORE_DECAY) * Number(wasWorthwhile);
+    if (this.#score < MIN_SCORE) this.#retryMs = Math.min(MAX_RETRY_MS, 2 * this.#retryMs);
   }
 }
 

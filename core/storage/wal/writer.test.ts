@@ -385,11 +385,14 @@ async function countSyncs(
   return counts;
 }
 
-test("agents that send on their own schedule share syncs", async () => {
+test("agents that send on their own schedule share syncs, also after a stall", async () => {
   const { syncs, pushes, slowestMs } = await countSyncs(async (push, pause) => {
-    for (let sent = 0; await pause(1 + ((sent * 7) % 13)); sent++) void push();
+    // Of every 400 pushes, 150 arrive at once.
+    const getPauseMs = (sent: number) => (sent % 400 >= 250 ? 0 : 1 + ((sent * 7) % 13));
+    for (let sent = 0; getPauseMs(sent) === 0 || (await pause(getPauseMs(sent))); sent++)
+      void push();
   });
-  assert.ok(syncs < pushes / 3, `${syncs} syncs for ${pushes} pushes`);
+  assert.ok(syncs < pushes / 6, `${syncs} syncs for ${pushes} pushes`);
   assert.ok(slowestMs <= 42, `a push took ${slowestMs} ms`);
 });
 
