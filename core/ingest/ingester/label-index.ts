@@ -60,7 +60,7 @@ const MIN_CANDIDATES_PER_VALUE = 4;
 export class LabelIndex<T extends { readonly labels: Labels }> {
   readonly #all = new Set<T>();
   /** Postings by label name, then value. A single item stands for itself. */
-  readonly #byName = new Map<string, Map<string, T | Postings<T>> & { readonly name: string }>();
+  readonly #byName = new Map<string, Map<string, T | Postings<T>>>();
   /** Caches each name's sorted values until it gains or loses one. */
   readonly #sorted = new Map<string, readonly (readonly [string, Iterable<T>])[]>();
 
@@ -72,15 +72,15 @@ export class LabelIndex<T extends { readonly labels: Labels }> {
     return this.#all;
   }
 
-  /** Returns equal labels that share their pairs, or else their names, with the items in the index. */
+  /** Returns equal labels that share their pairs with the items in the index, or else with `labels`. */
   intern(labels: Labels): Labels {
-    return labels.map(([name, value]) => {
-      const values = this.#byName.get(name);
-      const entry = values?.get(value);
+    const interned = labels.map((label) => {
+      const [name, value] = label;
+      const entry = this.#byName.get(name)?.get(value);
       const item = entry instanceof Postings ? entry.sample : entry;
-      const shared = item?.labels.find((other) => other[0] === name && other[1] === value);
-      return shared ?? [values?.name ?? name, value];
+      return item?.labels.find((other) => other[0] === name && other[1] === value) ?? label;
     });
+    return interned.every((label, index) => label === labels[index]) ? labels : interned;
   }
 
   /** An item may be added only once, even if it is deleted in between. */
@@ -88,8 +88,7 @@ export class LabelIndex<T extends { readonly labels: Labels }> {
     this.#all.add(item);
     for (const [name, value] of item.labels) {
       let values = this.#byName.get(name);
-      if (values === undefined)
-        this.#byName.set(name, (values = Object.assign(new Map(), { name })));
+      if (values === undefined) this.#byName.set(name, (values = new Map()));
       const entry = values.get(value);
       if (entry instanceof Postings) {
         entry.add(item);
