@@ -46,8 +46,11 @@ export const FAST_PATHS = {
    * read them. Parts may keep stored rows of this many buffers before they are rewritten.
    */
   parts: new FastPath({ bufferBytes: 16 << 20, queriedBytes: 256 << 10, wastedBuffers: 8 }),
-  /** A query reads the parts as text if its streams are in less than this fraction of their frames. */
-  narrowSelections: new FastPath({ maxFrameFraction: 1 / 32 }),
+  /**
+   * A query whose streams are in less than this fraction of the frames does not have the buffer
+   * indexed. Below the smaller one, it reads the parts as text too.
+   */
+  narrowSelections: new FastPath({ maxFrameFraction: 1 / 32, maxTextFraction: 1 / 128 }),
   /** Only the blocks that have selected rows are fetched from a large chunk. */
   blockReads: new FastPath({ minSavedBytes: 64 << 10 }),
   /**

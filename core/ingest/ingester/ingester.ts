@@ -294,8 +294,8 @@ export class Ingester implements Pusher {
     const { lines, indexer } = this;
     const { clock } = this.deps;
     const lister = new SpanLister(lines, select, streams, clock);
-    const isRead = lister.mayHaveRows && streams.some((stream) => this.#answersQueries(stream));
-    if (indexer !== undefined && lister.usesIndex && isRead) {
+    const isRead = lister.isWide && streams.some((stream) => this.#answersQueries(stream));
+    if (indexer !== undefined && isRead) {
       indexer.noteQuery(select.tenant);
       const minBytes = Math.max(
         FAST_PATHS.parts.thresholds.queriedBytes,

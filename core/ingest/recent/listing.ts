@@ -51,9 +51,9 @@ export class SpanLister {
   readonly #lines: RecentLines;
   readonly #select: Select;
   readonly #clock: Clock;
-  readonly usesIndex: boolean;
-  /** False if the query is of another time than all of the streams' rows. */
-  readonly mayHaveRows: boolean;
+  readonly #usesIndex: boolean;
+  /** Whether the query would read so many rows in the buffer that they should be indexed first. */
+  readonly isWide: boolean;
   #listing: Listing | undefined;
 
   /** `streams` are those that the query selects. */
@@ -64,8 +64,11 @@ export class SpanLister {
     const firstMs = nsToMsCeil(select.from);
     const lastMs = nsToMsCeil(select.through);
     const overlaps = (chunk: PlannedChunk) => chunk.lastMs >= firstMs && chunk.firstMs <= lastMs;
-    this.mayHaveRows = streams.some(({ chunks }) => chunks.some(overlaps));
-    this.usesIndex = !this.mayHaveRows || !isNarrow(lines, select, streams);
+    const mayHaveRows = streams.some(({ chunks }) => chunks.some(overlaps));
+    const fraction = mayHaveRows ? measureFrameFraction(lines, select, streams) : 1;
+    const { maxTextFraction, maxFrameFraction } = FAST_PATHS.narrowSelections.thresholds;
+    this.#usesIndex = !(fraction < maxTextFraction && FAST_PATHS.narrowSelections.take());
+    this.isWide = mayHaveRows && fraction >= maxFrameFraction;
   }
 
   /** Returns undefined unless the chunk overlaps the query's time range. */
@@ -114,7 +117,7 @@ export class SpanLister {
   /** The newest rows of every chunk must be in the view. */
   #getListing(): Listing {
     if (this.#listing?.lastBuffer !== this.#lines.buffer)
-      this.#listing = new Listing(this.#lines, this.#select, this.usesIndex, this.#clock);
+      this.#listing = new Listing(this.#lines, this.#select, this.#usesIndex, this.#clock);
     return this.#listing;
   }
 }
@@ -199,9 +202,13 @@ class Listing {
   }
 }
 
-/** Whether the streams are in so few frames that their text is cheaper to read than the columns. */
-function isNarrow({ parts }: RecentLines, { tenant }: Select, streams: SelectedStreams): boolean {
-  if (streams.length > MAX_NARROW_CHUNKS || !FAST_PATHS.narrowSelections.isEnabled) return false;
+/** Returns the fraction of the tenant's frames that may have rows of the streams, or 1 for many. */
+function measureFrameFraction(
+  { parts }: RecentLines,
+  { tenant }: Select,
+  streams: SelectedStreams,
+): number {
+  if (streams.length > MAX_NARROW_CHUNKS || !FAST_PATHS.narrowSelections.isEnabled) return 1;
   const keys = Float64Array.from(streams.flatMap(({ chunks }) => chunks.map(({ key }) => key)));
   keys.sort();
   let selected = 0;
@@ -211,8 +218,7 @@ function isNarrow({ parts }: RecentLines, { tenant }: Select, streams: SelectedS
     all += endFrame - firstFrame;
     findFrames(part, tenant, keys, () => selected++);
   }
-  const { maxFrameFraction } = FAST_PATHS.narrowSelections.thresholds;
-  return selected < maxFrameFraction * all && FAST_PATHS.narrowSelections.take();
+  return all === 0 ? 1 : selected / all;
 }
 
 /**

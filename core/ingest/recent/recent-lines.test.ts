@@ -48,7 +48,10 @@ test("queries return each pushed row once, through seals, indexing, flushes, rew
   for (let seed = 0; seed < rounds(6); seed++) {
     const sizes = `parts.wastedBuffers=0,parts.bufferBytes=${seed % 3 ? 1e6 : 3000}`;
     configureFastPaths(sizes);
-    FAST_PATHS.narrowSelections.thresholds = { maxFrameFraction: seed % 2 ? 0.8 : 0 };
+    FAST_PATHS.narrowSelections.thresholds = {
+      maxFrameFraction: 0.9,
+      maxTextFraction: seed % 2 ? 0.8 : 0,
+    };
     const random = new Random(seed);
     const settings = { chunkTargetSize: random.pick([300, 1 << 20]), isReplicated: seed % 4 === 3 };
     const testbed = await new Testbed(new SimDisk({ seed }), settings).start();
