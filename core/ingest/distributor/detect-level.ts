@@ -91,11 +91,18 @@ export function* withLevels(
   return result;
 }
 
+const CHECKED_SYMBOLS = new Int32Array(32);
+
 function mayHaveLevel({ batch, first, end }: RowRange, fields: readonly string[]): boolean {
   if (batch.metadata === undefined) return false;
   const { symbols, pairStarts, pairs } = batch.metadata;
+  // Most rows repeat a few names, and comparing numbers is much faster than comparing their text.
+  const checked = CHECKED_SYMBOLS.fill(-1);
   for (let pair = pairStarts[first]!; pair < pairStarts[end]!; pair++) {
-    const name = symbols[pairs[2 * pair]!];
+    const symbol = pairs[2 * pair]! | 0;
+    if (checked[symbol & 31] === symbol) continue;
+    checked[symbol & 31] = symbol;
+    const name = symbols[symbol];
     if (name === undefined || name === DETECTED_LEVEL || name === SEVERITY_NUMBER) return true;
     if (fields.includes(name)) return true;
   }

@@ -105,8 +105,16 @@ export function createRowEncoding(base: bigint, options: { metadata: boolean }):
 }
 
 const INITIAL_ROWS = 128;
-/** This many of a row's names and values are compared with those of the previous row. */
-const COMPARED_SYMBOLS = 64;
+/** A reader recognizes this many metadata names, and the latest value of each. */
+const MAX_KNOWN_NAMES = 48;
+
+/** A name and its latest value: where each is encoded, and its index among the symbols. */
+interface KnownPair {
+  nameOffset: number;
+  name: number;
+  valueOffset: number;
+  value: number;
+}
 
 /** Reads the rows of several streams into one batch, whose lines point into the given bytes. */
 export class RowReader {
@@ -122,8 +130,7 @@ export class RowReader {
   /** Most symbols are unique IDs. They are decoded together, and may contain duplicates. */
   readonly #symbols = new ByteWriter();
   readonly #symbolSizes: number[] = [];
-  /** For each position in a row, the offset of the latest symbol there, and its index plus one. */
-  readonly #previous: number[] = [];
+  readonly #known: KnownPair[] = [];
   readonly #skipsMetadata: boolean;
 
   constructor(bytes: Uint8Array, rows = INITIAL_ROWS, skipsMetadata = false) {
@@ -204,26 +211,56 @@ export class RowReader {
       if (count > this.#cursor.remaining) throw new Corrupt(`a row has ${count} metadata pairs`);
       this.#pairs = growArray(this.#pairs, 2 * end);
     }
-    for (let position = first; position < end; position++)
-      this.#pairs[position] = this.#readSymbol(2 * ((position - first) % COMPARED_SYMBOLS));
+    // A name mostly follows the one that it followed before, although some rows lack some names.
+    for (let position = first, slot = -1; position < end; position += 2) {
+      slot = this.#readName(slot + 1);
+      const pair = this.#known[slot]!;
+      const start = this.#cursor.offset;
+      const textSize = this.#skipSymbol();
+      if (pair.value < 0 || !this.#isRepeat(pair.valueOffset, start)) {
+        pair.valueOffset = start;
+        pair.value = this.#addSymbol(start, textSize);
+      }
+      this.#pairs[position] = pair.name;
+      this.#pairs[position + 1] = pair.value;
+    }
     this.#pairStarts[row + 1] = end >>> 1;
   }
 
-  #readSymbol(slot: number): number {
-    const cursor = this.#cursor;
-    const start = cursor.offset;
-    const textSize = cursor.uvarint();
-    cursor.skip(textSize);
-    const size = cursor.offset - start;
-    const previous = this.#previous;
-    // Symbols of different sizes already differ in their prefixes.
-    const isNew = slot === previous.length;
-    if (isNew || !areRangesEqual(this.#view, previous[slot]!, start, size)) {
-      this.#symbols.copy(this.#view, start, cursor.offset);
-      previous[slot] = start;
-      previous[slot + 1] = this.#symbolSizes.push(textSize);
+  /** Returns the name's position among the known ones, which are searched from `guess` on. */
+  #readName(guess: number): number {
+    const known = this.#known;
+    const start = this.#cursor.offset;
+    const textSize = this.#skipSymbol();
+    for (let left = known.length, slot = guess; left > 0; left--, slot++) {
+      if (slot === known.length) slot = 0;
+      if (this.#isRepeat(known[slot]!.nameOffset, start)) return slot;
     }
-    return previous[slot + 1]! - 1;
+    const slot = Math.min(known.length, MAX_KNOWN_NAMES - 1);
+    known[slot] = {
+      nameOffset: start,
+      name: this.#addSymbol(start, textSize),
+      valueOffset: 0,
+      value: -1,
+    };
+    return slot;
+  }
+
+  /** Passes a symbol, and returns the size of its text. */
+  #skipSymbol(): number {
+    const textSize = this.#cursor.uvarint();
+    this.#cursor.skip(textSize);
+    return textSize;
+  }
+
+  /** Compares an earlier symbol with the one just passed. Other sizes already differ in the prefix. */
+  #isRepeat(earlier: number, start: number): boolean {
+    return areRangesEqual(this.#view, earlier, start, this.#cursor.offset - start);
+  }
+
+  #addSymbol(start: number, textSize: number): number {
+    this.#symbols.copy(this.#view, start, this.#cursor.offset);
+    return this.#symbolSizes.push(textSize) - 1;
   }
 }
 
