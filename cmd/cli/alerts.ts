@@ -54,7 +54,7 @@ interface AlertJson {
 }
 
 async function listAlerts(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseApiFlags(rawArgs, { args });
+  const flags = parseApiFlags(rawArgs, args);
   const zone = resolveTimezone(flags);
   // Unlike the route for alerts, this one also has their queries and the failures of rules.
   const { data, warnings = [] } = (await new Client(parseClientOptions(flags)).get(

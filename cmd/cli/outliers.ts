@@ -67,7 +67,7 @@ Examples:
 const HOUR_NS = 3600n * NS_PER_SECOND;
 
 async function showOutliers(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseApiFlags(rawArgs, { args });
+  const flags = parseApiFlags(rawArgs, args);
   const zone = resolveTimezone(flags);
   const now = systemClock.now();
   const { start, end = now } = parseTimeRangeFlags(flags, now);

@@ -29,7 +29,7 @@ import { parseFlags, rejectExtraArgs, rejectFlags, UsageError } from "../termina
 import { LineFormat } from "../terminal/line-format.ts";
 import { reportOmissions } from "../terminal/omissions.ts";
 import { Output } from "../terminal/output.ts";
-import { buildLineOptions, LINE_FORMAT_ARGS, REPEATABLE_LINE_FLAGS } from "./query/query-flags.ts";
+import { buildLineOptions, LINE_FORMAT_ARGS } from "./query/query-flags.ts";
 
 const args: ArgsDef = {
   dir: { type: "positional", description: "WAL directory", required: true },
@@ -67,7 +67,7 @@ Examples:
 });
 
 async function walReplay(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseFlags(rawArgs, { args, repeatable: REPEATABLE_LINE_FLAGS });
+  const flags = parseFlags(rawArgs, args);
   const [dir, selector] = flags.positionals;
   if (dir === undefined) throw new UsageError("a WAL directory is required");
   rejectExtraArgs(flags, args);

@@ -3,30 +3,42 @@
  * variables match those of logcli, Loki's CLI.
  */
 import type { ArgsDef } from "citty";
-import { type Flags, UsageError } from "../terminal/flags.ts";
+import { type FlagDefinitions, type Flags, UsageError } from "../terminal/flags.ts";
 import type { ClientOptions } from "./client.ts";
 
-export const CLIENT_ARGS: ArgsDef = {
-  addr: { type: "string", description: "Server URL (LOKI_ADDR)", valueHint: "URL" },
+export const CLIENT_ARGS: FlagDefinitions = {
+  addr: { type: "string", description: "Server URL", variable: "LOKI_ADDR", valueHint: "URL" },
   "org-id": {
     type: "string",
-    description: "Tenant, sent as X-Scope-OrgID (LOKI_ORG_ID)",
+    description: "Tenant, sent as X-Scope-OrgID",
+    variable: "LOKI_ORG_ID",
     valueHint: "ID",
   },
-  username: { type: "string", description: "Username for HTTP basic auth (LOKI_USERNAME)" },
-  password: { type: "string", description: "Password for HTTP basic auth (LOKI_PASSWORD)" },
+  username: {
+    type: "string",
+    description: "Username for HTTP basic auth",
+    variable: "LOKI_USERNAME",
+  },
+  password: {
+    type: "string",
+    description: "Password for HTTP basic auth",
+    variable: "LOKI_PASSWORD",
+  },
   "bearer-token": {
     type: "string",
-    description: "Token for the Authorization header (LOKI_BEARER_TOKEN)",
+    description: "Token for the Authorization header",
+    variable: "LOKI_BEARER_TOKEN",
   },
   "bearer-token-file": {
     type: "string",
-    description: "File that holds the token, read for each request (LOKI_BEARER_TOKEN_FILE)",
+    description: "File that holds the token, read for each request",
+    variable: "LOKI_BEARER_TOKEN_FILE",
     valueHint: "FILE",
   },
   "auth-header": {
     type: "string",
-    description: "Name of the authorization header (LOKI_AUTH_HEADER)",
+    description: "Name of the authorization header",
+    variable: "LOKI_AUTH_HEADER",
     default: "Authorization",
   },
   header: {
@@ -36,85 +48,74 @@ export const CLIENT_ARGS: ArgsDef = {
   },
   "query-tags": {
     type: "string",
-    description: "Tags for the server's log, sent as X-Query-Tags (LOKI_QUERY_TAGS)",
+    description: "Tags for the server's log, sent as X-Query-Tags",
+    variable: "LOKI_QUERY_TAGS",
   },
   "ca-cert": {
     type: "string",
-    description: "CA certificates to trust (LOKI_CA_CERT_PATH)",
+    description: "CA certificates to trust",
+    variable: "LOKI_CA_CERT_PATH",
     valueHint: "FILE",
   },
   cert: {
     type: "string",
-    description: "Client certificate (LOKI_CLIENT_CERT_PATH)",
+    description: "Client certificate",
+    variable: "LOKI_CLIENT_CERT_PATH",
     valueHint: "FILE",
   },
   key: {
     type: "string",
-    description: "Key of the client certificate (LOKI_CLIENT_KEY_PATH)",
+    description: "Key of the client certificate",
+    variable: "LOKI_CLIENT_KEY_PATH",
     valueHint: "FILE",
   },
   "tls-skip-verify": {
     type: "boolean",
-    description: "Skip TLS certificate verification (LOKI_TLS_SKIP_VERIFY)",
+    description: "Skip TLS certificate verification",
+    variable: "LOKI_TLS_SKIP_VERIFY",
   },
   "proxy-url": {
     type: "string",
-    description: "HTTP proxy URL (LOKI_HTTP_PROXY_URL)",
+    description: "HTTP proxy URL",
+    variable: "LOKI_HTTP_PROXY_URL",
     valueHint: "URL",
   },
   envproxy: {
     type: "boolean",
-    description: "Use HTTP_PROXY or HTTPS_PROXY (LOKI_ENV_PROXY)",
+    description: "Use HTTP_PROXY or HTTPS_PROXY",
+    variable: "LOKI_ENV_PROXY",
   },
   compress: {
     type: "boolean",
-    description: "Request compressed responses; always on (LOKI_HTTP_COMPRESSION)",
+    description: "Request compressed responses; always on",
+    variable: "LOKI_HTTP_COMPRESSION",
   },
-  nocache: { type: "boolean", description: "Send Cache-Control: no-cache (LOKI_NO_CACHE)" },
+  nocache: {
+    type: "boolean",
+    description: "Send Cache-Control: no-cache",
+    variable: "LOKI_NO_CACHE",
+  },
   retries: {
     type: "string",
     valueHint: "N",
-    description: "Retries after a network error, 429 or 5xx (LOKI_CLIENT_RETRIES)",
+    description: "Retries after a network error, 429 or 5xx",
+    variable: "LOKI_CLIENT_RETRIES",
   },
   "min-backoff": {
     type: "string",
     valueHint: "N",
-    description: "Seconds before the first retry, then doubled (LOKI_CLIENT_MIN_BACKOFF)",
+    description: "Seconds before the first retry, then doubled",
+    variable: "LOKI_CLIENT_MIN_BACKOFF",
     default: "0",
   },
   "max-backoff": {
     type: "string",
     valueHint: "N",
-    description: "Maximum seconds between retries (LOKI_CLIENT_MAX_BACKOFF)",
+    description: "Maximum seconds between retries",
+    variable: "LOKI_CLIENT_MAX_BACKOFF",
     default: "0",
   },
 };
-
-/** Maps each flag to the environment variable that supplies its default. */
-export const CLIENT_ENVIRONMENT = {
-  addr: "LOKI_ADDR",
-  "org-id": "LOKI_ORG_ID",
-  username: "LOKI_USERNAME",
-  password: "LOKI_PASSWORD",
-  "bearer-token": "LOKI_BEARER_TOKEN",
-  "bearer-token-file": "LOKI_BEARER_TOKEN_FILE",
-  "auth-header": "LOKI_AUTH_HEADER",
-  "query-tags": "LOKI_QUERY_TAGS",
-  "ca-cert": "LOKI_CA_CERT_PATH",
-  cert: "LOKI_CLIENT_CERT_PATH",
-  key: "LOKI_CLIENT_KEY_PATH",
-  "tls-skip-verify": "LOKI_TLS_SKIP_VERIFY",
-  "proxy-url": "LOKI_HTTP_PROXY_URL",
-  envproxy: "LOKI_ENV_PROXY",
-  compress: "LOKI_HTTP_COMPRESSION",
-  nocache: "LOKI_NO_CACHE",
-  retries: "LOKI_CLIENT_RETRIES",
-  "min-backoff": "LOKI_CLIENT_MIN_BACKOFF",
-  "max-backoff": "LOKI_CLIENT_MAX_BACKOFF",
-};
-
-/** Flags that may be repeated. */
-export const REPEATABLE_CLIENT_FLAGS = ["header"];
 
 /** logcli accepts these flags on every command, even where they have no effect. */
 export const GLOBAL_ARGS: ArgsDef = {

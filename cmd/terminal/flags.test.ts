@@ -1,14 +1,13 @@
 /** Tests that flag parsing and its errors match kingpin, the parser that logcli uses. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ArgsDef } from "citty";
 import { moveCommandToFront } from "../cli/command-first.ts";
 import { lokits } from "../testing/process.ts";
-import { parseFlags } from "./flags.ts";
+import { type FlagDefinitions, parseFlags } from "./flags.ts";
 
-const args: ArgsDef = {
+const args: FlagDefinitions = {
   query: { type: "positional" },
-  quiet: { type: "boolean", alias: "q" },
+  quiet: { type: "boolean", alias: "q", variable: "TEST_LOKI_QUIET" },
   limit: { type: "string", default: "30" },
   output: { type: "enum", alias: "o", options: ["default", "raw", "jsonl"], default: "default" },
   header: { type: "string" },
@@ -16,8 +15,7 @@ const args: ArgsDef = {
   "config.file": { type: "string", alias: "store-config" },
 };
 
-const parse = (...argv: string[]) =>
-  parseFlags(argv, { args, repeatable: ["header"], environment: { quiet: "TEST_LOKI_QUIET" } });
+const parse = (...argv: string[]) => parseFlags(argv, args);
 
 test("parseFlags() accepts kingpin's syntax", () => {
   assert.equal(parse("-ojsonl", "{}").text("output"), "jsonl");

@@ -36,34 +36,28 @@ export interface Flags {
   readonly positionals: readonly string[];
 }
 
-/** The citty definitions, the repeatable flags, and each flag's environment variable. */
-export interface FlagsOptions {
-  readonly args: ArgsDef;
-  readonly repeatable?: readonly string[];
-  readonly environment?: Readonly<Record<string, string>>;
-}
+/** Definitions in citty's format. A flag may name the environment variable that supplies its default. */
+export type FlagDefinitions = Record<string, ArgsDef[string] & { readonly variable?: string }>;
 
-export function parseFlags(
-  rawArgs: readonly string[],
-  { args, repeatable = [], environment = {} }: FlagsOptions,
-): Flags {
+export function parseFlags(rawArgs: readonly string[], args: FlagDefinitions): Flags {
   const { values, lists, positionals } = parse(
     resolveAliases(rawArgs, args),
     toParserOptions(args),
   );
   const text = (name: string): string | undefined => {
-    const value = values.get(name) ?? (environment[name] && process.env[environment[name]]);
+    const variable = args[name]?.variable;
+    const value = values.get(name) ?? (variable && process.env[variable]);
     const chosen = typeof value === "string" && value !== "" ? value : undefined;
     checkChoice(name, chosen, args[name]);
     return chosen ?? getDefault(args[name]);
   };
   return {
     text,
-    list: (name) => (repeatable.includes(name) ? (lists.get(name) ?? []) : []),
+    list: (name) => lists.get(name) ?? [],
     isEnabled: (name) => {
       const value = values.get(name);
       if (typeof value === "boolean") return value;
-      return readBooleanVariable(environment[name]) || args[name]?.default === true;
+      return readBooleanVariable(args[name]?.variable) || args[name]?.default === true;
     },
     wasPassed: (name) => values.has(name),
     integer: (name, min = 0) => {

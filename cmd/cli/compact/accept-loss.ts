@@ -12,13 +12,7 @@ import { acceptLostChunks, type LostChunk } from "../../../core/storage/compacto
 import type { PassOptions } from "../../../core/storage/compactor/pass.ts";
 import { listKeys } from "../../../core/storage/store/objects/list-keys.ts";
 import { Client, ResponseError } from "../../client/client.ts";
-import {
-  CLIENT_ARGS,
-  CLIENT_ENVIRONMENT,
-  GLOBAL_ARGS,
-  parseClientOptions,
-  REPEATABLE_CLIENT_FLAGS,
-} from "../../client/client-flags.ts";
+import { CLIENT_ARGS, GLOBAL_ARGS, parseClientOptions } from "../../client/client-flags.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { Progress } from "../../terminal/progress.ts";
@@ -65,11 +59,7 @@ Examples:
 type PrintRecord = ReturnType<typeof createReportWriter>;
 
 async function acceptLoss(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
-  const flags = parseSubcommandFlags(rawArgs, {
-    args,
-    repeatable: REPEATABLE_CLIENT_FLAGS,
-    environment: CLIENT_ENVIRONMENT,
-  });
+  const flags = parseSubcommandFlags(rawArgs, args);
   const hasBucket = ["store", "data-dir", "config.file"].some(flags.wasPassed);
   // LOKI_ADDR does not count, because the server must be chosen on purpose.
   const hasServer = flags.wasPassed("addr");

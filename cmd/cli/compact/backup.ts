@@ -51,7 +51,7 @@ Examples:
 });
 
 async function backup(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
-  const flags = parseSubcommandFlags(rawArgs, { args });
+  const flags = parseSubcommandFlags(rawArgs, args);
   const address = flags.text("to");
   if (!address) throw new UsageError("--to is required: an empty folder or bucket");
   const logger = NOOP_LOGGER;

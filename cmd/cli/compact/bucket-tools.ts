@@ -12,7 +12,7 @@ import { INTERRUPTED, onStop } from "../../platform/stop-signals.ts";
 import { isInsideBucket } from "../../stores/nested-buckets.ts";
 import { openBucket, openNamedBuckets, resolveStores } from "../../stores/open-buckets.ts";
 import type { ServerFlags } from "../../stores/store-config.ts";
-import { type Flags, type FlagsOptions, parseFlags, UsageError } from "../../terminal/flags.ts";
+import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
 import { Output, print } from "../../terminal/output.ts";
 import type { Progress } from "../../terminal/progress.ts";
 
@@ -74,8 +74,8 @@ export function dropSubcommandName(rawArgs: readonly string[]): string[] {
  * Parses a subcommand's flags. Positional arguments are rejected, because they may be a mistyped
  * flag or subcommand.
  */
-export function parseSubcommandFlags(rawArgs: readonly string[], options: FlagsOptions): Flags {
-  const flags = parseFlags(rawArgs, options);
+export function parseSubcommandFlags(rawArgs: readonly string[], args: ArgsDef): Flags {
+  const flags = parseFlags(rawArgs, args);
   const [word] = flags.positionals;
   if (word !== undefined) throw new UsageError(`unexpected argument "${word}"`);
   return flags;

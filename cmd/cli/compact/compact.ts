@@ -33,7 +33,7 @@ const SUBCOMMAND_SUMMARIES: Record<string, string> = {
  */
 async function runCheckedPass(context: CommandContext): Promise<unknown> {
   const { rawArgs } = context;
-  const flags = parseFlags(rawArgs, { args: passCommand.args as ArgsDef });
+  const flags = parseFlags(rawArgs, passCommand.args as ArgsDef);
   const [subcommand] = flags.positionals;
   if (subcommand !== undefined) {
     const names = Object.keys(SUBCOMMANDS).join(", ");

@@ -46,7 +46,7 @@ Examples:
 });
 
 async function run(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
-  const flags = parseSubcommandFlags(dropSubcommandName(rawArgs), { args });
+  const flags = parseSubcommandFlags(dropSubcommandName(rawArgs), args);
   return await forEachBucket(flags, (bucket) => indexAndReport(bucket, flags, signal));
 }
 

@@ -53,7 +53,7 @@ Examples:
 });
 
 async function inspect(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseFlags(rawArgs, { args, repeatable: ["key"] });
+  const flags = parseFlags(rawArgs, args);
   const keys = [...flags.list("key"), ...flags.positionals];
   if (keys.length === 0) throw new UsageError("a key or a file is required");
   const read = await createReader(flags);

@@ -110,7 +110,7 @@ Examples:
 });
 
 async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
-  const flags = parseSubcommandFlags(rawArgs, { args, repeatable: ["tenant", "to"] });
+  const flags = parseSubcommandFlags(rawArgs, args);
   if (flags.text("index") !== undefined) return await migrateIndexes(flags, signal);
   if (flags.isEnabled("dry-run"))
     throw new UsageError("--dry-run requires --index: a copy has no dry run");

@@ -125,7 +125,7 @@ Examples:
 });
 
 async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
-  const flags = parseFlags(rawArgs, { args });
+  const flags = parseFlags(rawArgs, args);
   const quiet = flags.isEnabled("quiet");
   // Validate the flags before changing anything.
   const streams = flags.integer("streams") ?? 0;

@@ -84,7 +84,7 @@ Examples:
 });
 
 async function rebuild(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
-  const flags = parseSubcommandFlags(rawArgs, { args, repeatable: ["tenant"] });
+  const flags = parseSubcommandFlags(rawArgs, args);
   let chunks = 0;
   const tenants = flags.list("tenant");
   const unread: UnreadTable[] = [];

@@ -51,7 +51,7 @@ Examples:
 });
 
 async function stats(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseSubcommandFlags(rawArgs, { args, repeatable: ["tenant"] });
+  const flags = parseSubcommandFlags(rawArgs, args);
   return await forEachBucket(flags, (bucket) => printBucketStats(bucket, flags), {
     tenants: flags.list("tenant"),
   });

@@ -70,7 +70,7 @@ Examples:
 });
 
 async function verify(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
-  const flags = parseSubcommandFlags(rawArgs, { args });
+  const flags = parseSubcommandFlags(rawArgs, args);
   const share = parseSampleRate(flags.text("sample"));
   const graceNs = parseDuration("grace", flags.text("grace") ?? DEFAULT_GRACE);
   return await forEachBucket(flags, (bucket, all) =>

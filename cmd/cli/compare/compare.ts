@@ -1,18 +1,12 @@
 /** `lokits compare`: sends the queries of dashboards, rules and query logs to two servers. */
-import { type ArgsDef, defineCommand } from "citty";
+import { defineCommand } from "citty";
 import { getOrInsert } from "../../../core/model/maps.ts";
 import { nsToMs } from "../../../core/model/time.ts";
 import { Client } from "../../client/client.ts";
-import {
-  CLIENT_ARGS,
-  CLIENT_ENVIRONMENT,
-  GLOBAL_ARGS,
-  parseClientOptions,
-  REPEATABLE_CLIENT_FLAGS,
-} from "../../client/client-flags.ts";
+import { CLIENT_ARGS, GLOBAL_ARGS, parseClientOptions } from "../../client/client-flags.ts";
 import { ExitError } from "../../platform/exit-error.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
+import { type FlagDefinitions, type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
 import { closedPipe, print } from "../../terminal/output.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { warn } from "../../terminal/stderr-log.ts";
@@ -31,7 +25,7 @@ import { formatSummary } from "./summary.ts";
 /** Credentials are given for each server, so that neither receives those of the other. */
 const CREDENTIAL_FLAGS = ["username", "password", "bearer-token", "bearer-token-file", "header"];
 
-const args: ArgsDef = {
+const args: FlagDefinitions = {
   files: {
     type: "positional",
     description: "Grafana dashboards, rule files, Loki's log, or folders of them",
@@ -46,7 +40,8 @@ const args: ArgsDef = {
   "grafana-token": {
     type: "string",
     valueHint: "TOKEN",
-    description: "Token of a service account with the role Viewer (GRAFANA_TOKEN)",
+    description: "Token of a service account with the role Viewer",
+    variable: "GRAFANA_TOKEN",
   },
   "fail-on-change": { type: "boolean", description: "Exit with 1 for a documented difference too" },
   var: {
@@ -124,9 +119,7 @@ Examples:
 const EXIT_UNDECIDED = 3;
 
 async function compare(rawArgs: readonly string[]): Promise<number> {
-  const repeatable = [...REPEATABLE_CLIENT_FLAGS, "reference-header", "var"];
-  const environment = { ...CLIENT_ENVIRONMENT, "grafana-token": "GRAFANA_TOKEN" };
-  const flags = parseFlags(rawArgs, { args, repeatable, environment });
+  const flags = parseFlags(rawArgs, args);
   if (flags.positionals.length === 0 && flags.text("grafana") === undefined)
     throw new UsageError("--grafana, dashboards, rule files or a query log are required");
   const maxQueries = flags.integer("max-queries", 1) ?? Number.POSITIVE_INFINITY;

@@ -34,7 +34,7 @@ Examples:
       // The scripts call this with the words that have been typed.
       if (rawArgs[0] === "labels")
         return await (await import("./label-candidates.ts")).printLabelCandidates(rawArgs.slice(1));
-      const flags = parseFlags(rawArgs, { args });
+      const flags = parseFlags(rawArgs, args);
       rejectExtraArgs(flags, args);
       const [shell] = flags.positionals;
       const generate =

@@ -3,9 +3,10 @@
 import { msToNs } from "../../../core/model/time.ts";
 import { getListField } from "../../client/response.ts";
 import { buildWindowParams, openRemoteSource } from "../../query/remote-source.ts";
+import { parseFlags } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
 import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
-import { parseQueryFlags } from "../query/query-args.ts";
+import { QUERY_ARGS } from "../query/query-args.ts";
 import { parseRemoteLocation } from "../query/query-flags.ts";
 
 /** The shell is blocked meanwhile. */
@@ -26,7 +27,7 @@ export async function printLabelCandidates(words: readonly string[]): Promise<vo
 }
 
 async function findCandidates(words: readonly string[]): Promise<string[]> {
-  const flags = parseQueryFlags(words.slice(0, -1));
+  const flags = parseFlags(words.slice(0, -1), QUERY_ARGS);
   const [command, ...earlierArgs] = flags.positionals;
   const current = words.at(-1) ?? "";
   const [, name, quote = "", typedValue] = VALUE_START.exec(current) ?? [];

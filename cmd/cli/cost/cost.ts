@@ -46,7 +46,7 @@ Examples:
 });
 
 async function cost(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseApiFlags(rawArgs, { args });
+  const flags = parseApiFlags(rawArgs, args);
   const isJson = flags.text("output") === "jsonl";
   const api = await openApi(flags);
   const get = (route: string, params = new URLSearchParams()) =>

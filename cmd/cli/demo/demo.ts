@@ -44,7 +44,7 @@ Examples:
 });
 
 async function demo(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseFlags(rawArgs, { args });
+  const flags = parseFlags(rawArgs, args);
   rejectExtraArgs(flags, args);
   const { positionals } = flags;
   if (flags.isEnabled("serve")) {

@@ -5,12 +5,7 @@
 import { type ArgsDef, defineCommand } from "citty";
 import { parseGoDuration } from "../../../core/lib/go/duration.ts";
 import { nsToMs } from "../../../core/model/time.ts";
-import {
-  CLIENT_ARGS,
-  CLIENT_ENVIRONMENT,
-  parseClientOptions,
-  REPEATABLE_CLIENT_FLAGS,
-} from "../../client/client-flags.ts";
+import { CLIENT_ARGS, parseClientOptions } from "../../client/client-flags.ts";
 import { programState } from "../../platform/program-state.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
@@ -64,11 +59,7 @@ Examples:
 
 async function doctor(rawArgs: readonly string[]): Promise<number> {
   const { doctorArgs, serverArgs } = splitArguments(rawArgs);
-  const flags = parseFlags(doctorArgs, {
-    args: DOCTOR_ARGS,
-    repeatable: REPEATABLE_CLIENT_FLAGS,
-    environment: CLIENT_ENVIRONMENT,
-  });
+  const flags = parseFlags(doctorArgs, DOCTOR_ARGS);
   const output = flags.text("output") ?? "default";
   if (output !== "default" && output !== "jsonl")
     throw new UsageError(`--output is "${output}", want default or jsonl`);

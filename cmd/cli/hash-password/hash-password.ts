@@ -50,7 +50,7 @@ Configuration:
 });
 
 async function run(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseFlags(rawArgs, { args });
+  const flags = parseFlags(rawArgs, args);
   if (flags.positionals.length > 0) {
     throw new UsageError(
       "a password on the command line is visible to other users; enter it at the prompt or on standard input",

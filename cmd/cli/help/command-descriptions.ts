@@ -1,6 +1,8 @@
 /** Describes commands and their options as plain data, for help, completions and the manual page. */
+
 import type { ArgsDef, CommandDef } from "citty";
 import { FLAGS_WITH_VALUE, PROCESS_FLAGS, VALUE_HINTS } from "../../../core/config/flags.ts";
+import type { FlagDefinitions } from "../../terminal/flags.ts";
 
 export interface CommandDescription {
   /** A subcommand's name includes its parent: `compact verify`. */
@@ -90,12 +92,12 @@ const COLLECT_OPTION = describeOption([
   },
 ]);
 
-function describeOption([name, def]: [string, ArgsDef[string]]): OptionDescription {
+function describeOption([name, def]: [string, FlagDefinitions[string]]): OptionDescription {
   const aliases = "alias" in def ? [def.alias ?? []].flat() : [];
   return {
     name,
     short: aliases.find((alias) => alias.length === 1),
-    summary: def.description ?? "",
+    summary: (def.description ?? "") + (def.variable ? ` (${def.variable})` : ""),
     takesValue: def.type !== "boolean",
     valueHint: def.valueHint ?? "TEXT",
     choices: def.type === "enum" ? (def.options ?? []) : [],

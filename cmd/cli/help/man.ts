@@ -16,7 +16,7 @@ Examples:
   lokits man > /usr/local/share/man/man1/lokits.1`,
     },
     run: async ({ rawArgs }) => {
-      rejectExtraArgs(parseFlags(rawArgs, { args: {} }), {});
+      rejectExtraArgs(parseFlags(rawArgs, {}), {});
       await writeStdout(formatManPage(await describeCommands()));
       return 0;
     },

@@ -11,12 +11,7 @@ import { pluralize } from "../../../core/lib/text/pluralize.ts";
 import type { Labels } from "../../../core/model/labels.ts";
 import { NS_PER_SECOND, printSeconds } from "../../../core/model/time.ts";
 import { shouldRunAgent } from "../../agent/choose-ingest-mode.ts";
-import {
-  CLIENT_ARGS,
-  CLIENT_ENVIRONMENT,
-  GLOBAL_ARGS,
-  REPEATABLE_CLIENT_FLAGS,
-} from "../../client/client-flags.ts";
+import { CLIENT_ARGS, GLOBAL_ARGS } from "../../client/client-flags.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { INTERRUPTED, onStop } from "../../platform/stop-signals.ts";
 import { openFiles, wasFullyRead } from "../../query/files/input-files.ts";
@@ -121,11 +116,7 @@ Examples:
 });
 
 async function ingest(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseFlags(rawArgs, {
-    args,
-    repeatable: ["label", ...REPEATABLE_CLIENT_FLAGS],
-    environment: CLIENT_ENVIRONMENT,
-  });
+  const flags = parseFlags(rawArgs, args);
   rejectUnusedFlags(flags);
   const userLabels = createLabels(new Map(flags.list("label").map(parseLabelFlag)));
   const fromJson = flags.isEnabled("from-json");

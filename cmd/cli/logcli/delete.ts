@@ -51,7 +51,7 @@ Examples:
 const PATH = "/loki/api/v1/delete";
 
 async function run(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseApiFlags(rawArgs, { args });
+  const flags = parseApiFlags(rawArgs, args);
   rejectFlags(flags, Object.keys(STORE_ARGS), "here: lokits delete needs a server");
   const [action, query] = flags.positionals;
   if (action !== "cancel") rejectFlags(flags, ["request-id", "force"], "without cancel");

@@ -55,7 +55,7 @@ interface Field {
 }
 
 async function detectedFields(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseApiFlags(rawArgs, { args });
+  const flags = parseApiFlags(rawArgs, args);
   const [query, field] = flags.positionals;
   if (query === undefined) throw new UsageError("a query is required");
   const api = await openApi(flags);

@@ -3,7 +3,7 @@
 import { type ArgsDef, defineCommand } from "citty";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
 import { prettyExpr } from "../../../core/logql/syntax/pretty.ts";
-import { CLIENT_ARGS, GLOBAL_ARGS, REPEATABLE_CLIENT_FLAGS } from "../../client/client-flags.ts";
+import { CLIENT_ARGS, GLOBAL_ARGS } from "../../client/client-flags.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import { parseFlags, rejectExtraArgs } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
@@ -26,7 +26,7 @@ Examples:
 });
 
 async function fmt(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseFlags(rawArgs, { args, repeatable: REPEATABLE_CLIENT_FLAGS });
+  const flags = parseFlags(rawArgs, args);
   rejectExtraArgs(flags, args);
   const buffers: Buffer[] = [];
   for await (const buffer of process.stdin) buffers.push(buffer as Buffer);

@@ -30,7 +30,7 @@ Examples:
 });
 
 async function labels(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseApiFlags(rawArgs, { args });
+  const flags = parseApiFlags(rawArgs, args);
   const [label, selector] = flags.positionals;
   const api = await openApi(flags);
   const path =

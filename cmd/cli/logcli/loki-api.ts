@@ -5,21 +5,10 @@
 
 import type { ArgsDef } from "citty";
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
-import {
-  CLIENT_ARGS,
-  CLIENT_ENVIRONMENT,
-  GLOBAL_ARGS,
-  REPEATABLE_CLIENT_FLAGS,
-} from "../../client/client-flags.ts";
+import { CLIENT_ARGS, GLOBAL_ARGS } from "../../client/client-flags.ts";
 import { buildWindowParams, openRemoteSource } from "../../query/remote-source.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
-import {
-  type Flags,
-  type FlagsOptions,
-  parseFlags,
-  rejectExtraArgs,
-  UsageError,
-} from "../../terminal/flags.ts";
+import { type Flags, parseFlags, rejectExtraArgs, UsageError } from "../../terminal/flags.ts";
 import { reportOmissions } from "../../terminal/omissions.ts";
 import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
 import { reportIncomplete } from "../query/exit-code.ts";
@@ -54,12 +43,8 @@ export const API_ARGS: ArgsDef = {
   ...GLOBAL_ARGS,
 };
 
-export function parseApiFlags(
-  rawArgs: readonly string[],
-  { args, repeatable = [] }: Omit<FlagsOptions, "environment">,
-): Flags {
-  const all = [...repeatable, ...REPEATABLE_CLIENT_FLAGS];
-  const flags = parseFlags(rawArgs, { args, repeatable: all, environment: CLIENT_ENVIRONMENT });
+export function parseApiFlags(rawArgs: readonly string[], args: ArgsDef): Flags {
+  const flags = parseFlags(rawArgs, args);
   rejectExtraArgs(flags, args);
   return { ...flags, positionals: flags.positionals.map(expandAngleSelectors) };
 }

@@ -33,7 +33,7 @@ Examples:
 type LabelSet = Readonly<Record<string, string>>;
 
 async function series(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseApiFlags(rawArgs, { args });
+  const flags = parseApiFlags(rawArgs, args);
   const [matcher] = flags.positionals;
   if (matcher === undefined) throw new UsageError("a matcher is required");
   const api = await openApi(flags);

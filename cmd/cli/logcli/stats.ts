@@ -26,7 +26,7 @@ Examples:
 });
 
 async function stats(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseApiFlags(rawArgs, { args });
+  const flags = parseApiFlags(rawArgs, args);
   const [query] = flags.positionals;
   if (query === undefined) throw new UsageError("a query is required");
   const api = await openApi(flags);

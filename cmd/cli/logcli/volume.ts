@@ -71,7 +71,7 @@ async function volume(
   args: ArgsDef,
   { isRangeQuery }: { isRangeQuery: boolean },
 ): Promise<number> {
-  const flags = parseApiFlags(rawArgs, { args, repeatable: ["targetLabels"] });
+  const flags = parseApiFlags(rawArgs, args);
   const [query] = flags.positionals;
   if (query === undefined) throw new UsageError("a query is required");
   const api = await openApi(flags);

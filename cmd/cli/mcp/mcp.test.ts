@@ -192,7 +192,7 @@ test("a cancelled call stops reading files", () =>
   inFolder(async (folder) => {
     const path = join(folder, "ci.log");
     writeFileSync(path, LOG.repeat(30));
-    const source = await openFileSource(parseFlags([path], { args: mcpCommand.args as ArgsDef }));
+    const source = await openFileSource(parseFlags([path], mcpCommand.args as ArgsDef));
     const cancel = new AbortController();
     const session = await source.open(() => {}, cancel.signal);
     cancel.abort();

@@ -3,12 +3,7 @@
  * read-only access to logs.
  */
 import { type ArgsDef, defineCommand } from "citty";
-import {
-  CLIENT_ARGS,
-  CLIENT_ENVIRONMENT,
-  GLOBAL_ARGS,
-  REPEATABLE_CLIENT_FLAGS,
-} from "../../client/client-flags.ts";
+import { CLIENT_ARGS, GLOBAL_ARGS } from "../../client/client-flags.ts";
 import { parseFlags, UsageError } from "../../terminal/flags.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
 import {
@@ -48,11 +43,7 @@ Examples:
   },
   args,
   run: async ({ rawArgs }) => {
-    const flags = parseFlags(rawArgs, {
-      args,
-      repeatable: REPEATABLE_CLIENT_FLAGS,
-      environment: CLIENT_ENVIRONMENT,
-    });
+    const flags = parseFlags(rawArgs, args);
     const hasFiles = flags.positionals.length > 0;
     const sourceCount = [
       hasFiles,

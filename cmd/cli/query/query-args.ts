@@ -3,21 +3,16 @@
 import type { ArgsDef } from "citty";
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import type { ContextSize } from "../../../core/ports/query-service.ts";
-import {
-  CLIENT_ARGS,
-  CLIENT_ENVIRONMENT,
-  REPEATABLE_CLIENT_FLAGS,
-} from "../../client/client-flags.ts";
+import { CLIENT_ARGS } from "../../client/client-flags.ts";
 import { isMetric, type UserQuery } from "../../query/user-query.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
-import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
+import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { isStdoutTerminal } from "../../terminal/output.ts";
 import { parseDuration, parseTime, parseTimeRangeFlags } from "../../terminal/time-flags.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
 import { PARTS_ARGS } from "./parallel-download.ts";
 import {
   LINE_FORMAT_ARGS,
-  REPEATABLE_LINE_FLAGS,
   SEARCH_ARGS,
   STORE_ARGS,
   STRICT_ARG,
@@ -128,18 +123,6 @@ export const QUERY_ARGS: ArgsDef = {
     description: "Exit code 1 when nothing was found, 3 when something failed",
   },
 };
-
-/** Throws UsageError for an invalid flag. */
-export function parseQueryFlags(
-  rawArgs: readonly string[],
-  environment: Readonly<Record<string, string>> = CLIENT_ENVIRONMENT,
-): Flags {
-  return parseFlags(rawArgs, {
-    args: QUERY_ARGS,
-    repeatable: ["label", ...REPEATABLE_LINE_FLAGS, ...REPEATABLE_CLIENT_FLAGS],
-    environment,
-  });
-}
 
 export interface QueryInput {
   readonly text: string;

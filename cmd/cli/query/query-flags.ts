@@ -205,8 +205,6 @@ export const LINE_FORMAT_ARGS: ArgsDef = {
   ...GLOBAL_ARGS,
 };
 
-export const REPEATABLE_LINE_FLAGS = ["exclude-label", "include-label"];
-
 function getOutputMode(flags: Flags): OutputMode {
   return (flags.text("output") ?? "default") as OutputMode;
 }

@@ -25,7 +25,7 @@ import { openRemoteSource } from "../../query/remote-source.ts";
 import type { UserQuery } from "../../query/user-query.ts";
 import { isMetric, tryParseQuery } from "../../query/user-query.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
-import { type Flags, UsageError } from "../../terminal/flags.ts";
+import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
 import { reportOmissions } from "../../terminal/omissions.ts";
 import { closedPipe, print } from "../../terminal/output.ts";
 import { logToStderr, warn } from "../../terminal/stderr-log.ts";
@@ -42,7 +42,7 @@ import {
 import { runNewestLast } from "./newest-last.ts";
 import { downloadParts, planParts } from "./parallel-download.ts";
 import { createOutput, Printer } from "./print.ts";
-import { buildUserQuery, parseQueryFlags, QUERY_ARGS } from "./query-args.ts";
+import { buildUserQuery, QUERY_ARGS } from "./query-args.ts";
 import {
   buildPrinterOptions,
   GREP_FLAGS,
@@ -90,7 +90,7 @@ Examples:
 });
 
 async function query(rawArgs: readonly string[], { instant = false } = {}): Promise<number> {
-  const flags = parseQueryFlags(rawArgs);
+  const flags = parseFlags(rawArgs, QUERY_ARGS);
   const [text, ...files] = flags.positionals;
   if (text === undefined) throw new UsageError("a query is required");
   let isSearch = false;

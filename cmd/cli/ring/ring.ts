@@ -57,7 +57,7 @@ const DEFAULT_PORT = 7946;
 const TIMEOUT_MS = 10_000;
 
 async function ring(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseFlags(rawArgs, { args });
+  const flags = parseFlags(rawArgs, args);
   const [seed, extra] = [flags.text("join") ?? [], flags.positionals].flat();
   if (extra !== undefined) throw new UsageError(`unexpected ${extra}`);
   if (seed === undefined) throw new UsageError("--join HOST is required: a member of the cluster");

@@ -4,7 +4,6 @@ import { join } from "node:path";
 import type { ArgsDef } from "citty";
 import type { RuleProblem } from "../../../core/ruler/rules/group.ts";
 import { type RuleFile, readRuleFile } from "../../../core/ruler/rules/parse.ts";
-import { CLIENT_ENVIRONMENT, REPEATABLE_CLIENT_FLAGS } from "../../client/client-flags.ts";
 import { escapeForTerminal } from "../../platform/terminal-escape.ts";
 import { readTextFile } from "../../platform/text-file.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
@@ -57,11 +56,7 @@ export interface Finding extends Omit<RuleProblem, "kind"> {
  * file or folder is required.
  */
 export function parseSubcommandFlags(rawArgs: readonly string[], args: ArgsDef): Flags {
-  // Only the subcommands that contact a server have --addr and read the client's environment
-  // variables.
-  const client =
-    "addr" in args ? { repeatable: REPEATABLE_CLIENT_FLAGS, environment: CLIENT_ENVIRONMENT } : {};
-  const flags = parseFlags(rawArgs.slice(1), { args, ...client });
+  const flags = parseFlags(rawArgs.slice(1), args);
   if (flags.positionals.length === 0) throw new UsageError("files or folders are required");
   return flags;
 }

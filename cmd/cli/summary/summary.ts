@@ -8,12 +8,7 @@ import { existsSync, fstatSync } from "node:fs";
 import { type ArgsDef, defineCommand } from "citty";
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
 import { withoutNotes } from "../../../core/model/warnings.ts";
-import {
-  CLIENT_ARGS,
-  CLIENT_ENVIRONMENT,
-  GLOBAL_ARGS,
-  REPEATABLE_CLIENT_FLAGS,
-} from "../../client/client-flags.ts";
+import { CLIENT_ARGS, GLOBAL_ARGS } from "../../client/client-flags.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { InputFile } from "../../query/files/input-file.ts";
 import { type InputFiles, openFiles, wasFullyRead } from "../../query/files/input-files.ts";
@@ -139,14 +134,7 @@ Examples:
   lokits summary '{app="shop"}' --since 15m --baseline-offset 1d`,
   },
   args,
-  run: ({ rawArgs }) =>
-    run(
-      parseFlags(rawArgs, {
-        args,
-        repeatable: ["baseline", ...REPEATABLE_CLIENT_FLAGS],
-        environment: CLIENT_ENVIRONMENT,
-      }),
-    ),
+  run: ({ rawArgs }) => run(parseFlags(rawArgs, args)),
 });
 
 async function run(flags: Flags): Promise<number> {

@@ -9,12 +9,7 @@ import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { NS_PER_SECOND } from "../../../core/model/time.ts";
 import { STRICT_HEADER } from "../../../core/model/warnings.ts";
 import { Client, withParams } from "../../client/client.ts";
-import {
-  CLIENT_ARGS,
-  CLIENT_ENVIRONMENT,
-  parseClientOptions,
-  REPEATABLE_CLIENT_FLAGS,
-} from "../../client/client-flags.ts";
+import { CLIENT_ARGS, parseClientOptions } from "../../client/client-flags.ts";
 import { onStop } from "../../platform/stop-signals.ts";
 import { parseSearchInput, translateForRemote } from "../../query/search-syntax.ts";
 import { fetchLines } from "../../query/server/server.ts";
@@ -24,7 +19,7 @@ import { type Flags, parseFlags, rejectExtraArgs, UsageError } from "../../termi
 import { logToStderr, warn } from "../../terminal/stderr-log.ts";
 import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
 import { SCREEN_LINES } from "../query/query-args.ts";
-import { LINE_FORMAT_ARGS, REPEATABLE_LINE_FLAGS, STRICT_ARG } from "../query/query-flags.ts";
+import { LINE_FORMAT_ARGS, STRICT_ARG } from "../query/query-flags.ts";
 import { withSyntaxHint } from "../query/syntax-hints.ts";
 import {
   CLOSE_ABNORMAL,
@@ -83,11 +78,7 @@ const PATH = "/loki/api/v1/tail";
 const MAX_RECONNECTS = 5;
 
 async function tail(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseFlags(rawArgs, {
-    args,
-    repeatable: [...REPEATABLE_LINE_FLAGS, ...REPEATABLE_CLIENT_FLAGS],
-    environment: CLIENT_ENVIRONMENT,
-  });
+  const flags = parseFlags(rawArgs, args);
   const [query] = flags.positionals;
   if (query === undefined) throw new UsageError("a query is required");
   const file = flags.positionals.find((text) => existsSync(text) && statSync(text).isFile());

@@ -3,13 +3,15 @@
  * instead of scanning the file first, and must give the same result even if the samples miss an
  * outlying timestamp.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createMemoryFile } from "../../../adapters/disk/log-file.ts";
 import { utf8 } from "../../../core/lib/bytes/text.ts";
 import type { LogFile } from "../../../core/ports/log-file.ts";
 import { Random } from "../../../core/sim/random.ts";
-import { buildUserQuery, parseQueryFlags } from "../../cli/query/query-args.ts";
+import { buildUserQuery, QUERY_ARGS } from "../../cli/query/query-args.ts";
+import { parseFlags } from "../../terminal/flags.ts";
 import { queryInputFiles } from "./file-query.ts";
 import { openResolvedFiles } from "./input-files.ts";
 
@@ -29,7 +31,7 @@ async function countByLevel(bytes: Uint8Array, { isSeekable }: { isSeekable: boo
     foundInFolders: new Set(),
   });
   const text = 'sum by (detected_level) (count_over_time({filename=~".+"}[10m]))';
-  const query = buildUserQuery(parseQueryFlags([text]), {
+  const query = buildUserQuery(parseFlags([text], QUERY_ARGS), {
     text,
     instant: false,
     isFileSearch: true,

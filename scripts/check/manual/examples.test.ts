@@ -74,7 +74,7 @@ test("every command in the manual exists and takes the flags shown", async () =>
         // Besides its own flags, doctor takes those of the server.
         if (name === "serve" || (name === "doctor" && /--(store|data-dir)/.test(line)))
           await loadConfig({ args, readFile: async () => "{}", env: {} });
-        else parseFlags(ownArgs, { args: command.args as ArgsDef });
+        else parseFlags(ownArgs, command.args as ArgsDef);
         checked++;
       } catch (error) {
         problems.push(`${page}: ${line}: ${error}`);
