@@ -3,7 +3,7 @@
  * threads that have no bundle of their own start from this file too, and load their entry module.
  */
 import type { ArgsDef, ParsedArgs } from "citty";
-import { COMMANDS, SUBCOMMAND_NAMES } from "./cli/commands.ts";
+import { COMMANDS, findCommand, SUBCOMMAND_NAMES } from "./cli/commands.ts";
 import { ExitError } from "./platform/exit-error.ts";
 import { applyFastPathVariable } from "./platform/fast-path-variable.ts";
 import { programState } from "./platform/program-state.ts";
@@ -62,8 +62,8 @@ async function run(args: string[]): Promise<number> {
     console.log(await formatOverview());
     return 0;
   }
-  const load = COMMANDS[name];
-  if (load === undefined) {
+  const found = findCommand(name, rest);
+  if (found === undefined) {
     if (name.startsWith("-")) {
       console.error(`lokits: unknown flag '${name}', or no command after it, try --help`);
       return 2;
@@ -78,12 +78,13 @@ async function run(args: string[]): Promise<number> {
     return 0;
   }
   if (name === "serve") (await import("./platform/apply-engine-settings.ts")).applyEngineSettings();
-  const command = await load(rest, async () =>
+  const [load, rawArgs] = found;
+  const command = await load(async () =>
     (await import("./cli/help/command-catalog.ts")).loadCommandCatalog(),
   );
   try {
     // citty's runCommand would parse the arguments too, with different error messages.
-    const result = await command.run?.({ rawArgs: rest, args: NO_ARGS, cmd: command });
+    const result = await command.run?.({ rawArgs, args: NO_ARGS, cmd: command });
     return typeof result === "number" ? result : 0;
   } catch (error) {
     if (error instanceof UsageError) {

@@ -14,12 +14,10 @@ const HEADER = `# Command flags
 \`lokits COMMAND --help\` shows the same flags with examples. Flags that override configuration keys are listed under [settings](settings.md),
 and \`lokits ingest -help\` lists those of the [agent](../send/agent.md). See [commands](commands.md) for exit codes.`;
 
-export async function renderFlagReference(
-  commands: readonly CommandDescription[],
-): Promise<string> {
+export function renderFlagReference(commands: readonly CommandDescription[]): string {
   // The client flags are described as a nameless command, so that their rows match those of real
   // commands.
-  const clientRows = formatRows(await describeCommand("", { args: CLIENT_ARGS }, []));
+  const clientRows = formatRows(describeCommand("", { args: CLIENT_ARGS }, []));
   const sections = commands.flatMap((command) => formatCommand(command, clientRows));
   return `${[HEADER, ...sections, "## Client flags", formatTable(clientRows)].join("\n\n")}\n`;
 }

@@ -21,7 +21,6 @@ import { TIME_RANGE_ARGS } from "../query/query-flags.ts";
 import {
   BUCKET_ARGS,
   createReportWriter,
-  dropSubcommandName,
   forEachBucket,
   parseSubcommandFlags,
   QUIET_ARGS,
@@ -52,8 +51,7 @@ Examples:
   lokits compact accept-loss --addr http://127.0.0.1:3100`,
   },
   args,
-  run: ({ rawArgs }) =>
-    runInterruptible((signal) => acceptLoss(dropSubcommandName(rawArgs), signal)),
+  run: ({ rawArgs }) => runInterruptible((signal) => acceptLoss(rawArgs, signal)),
 });
 
 type PrintRecord = ReturnType<typeof createReportWriter>;

@@ -12,7 +12,6 @@ import {
   assertTargetOutsideSource,
   BUCKET_ARGS,
   createReportWriter,
-  dropSubcommandName,
   formatByteCount,
   parseSubcommandFlags,
   QUIET_ARGS,
@@ -47,7 +46,7 @@ Examples:
   lokits compact backup --store /backup/monday --to restored/chunks`,
   },
   args,
-  run: ({ rawArgs }) => runInterruptible((signal) => backup(dropSubcommandName(rawArgs), signal)),
+  run: ({ rawArgs }) => runInterruptible((signal) => backup(rawArgs, signal)),
 });
 
 async function backup(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {

@@ -267,7 +267,16 @@ test("compact subcommands reject invalid arguments with exit code 2, and each ha
     assert.equal(code, 2, args.join(" "));
     assert.match(stderr, message);
   }
-  for (const tool of ["inspect", "verify", "rebuild", "backup", "migrate", "stats", "index"]) {
+  for (const tool of [
+    "inspect",
+    "verify",
+    "rebuild",
+    "accept-loss",
+    "backup",
+    "migrate",
+    "stats",
+    "index",
+  ]) {
     const { stdout, code } = await lokits(["compact", tool, "--help"]);
     assert.equal(code, 0);
     assert.match(stdout, new RegExp(`lokits compact ${tool} `));

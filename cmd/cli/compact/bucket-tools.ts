@@ -66,10 +66,6 @@ export function readLocation(flags: Flags): ServerFlags & { readonly store: stri
   };
 }
 
-export function dropSubcommandName(rawArgs: readonly string[]): string[] {
-  return rawArgs.slice(1);
-}
-
 /**
  * Parses a subcommand's flags. Positional arguments are rejected, because they may be a mistyped
  * flag or subcommand.

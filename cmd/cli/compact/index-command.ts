@@ -11,7 +11,6 @@ import { Progress } from "../../terminal/progress.ts";
 import {
   BUCKET_ARGS,
   createReportWriter,
-  dropSubcommandName,
   forEachBucket,
   formatByteCount,
   parseSubcommandFlags,
@@ -46,7 +45,7 @@ Examples:
 });
 
 async function run(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
-  const flags = parseSubcommandFlags(dropSubcommandName(rawArgs), args);
+  const flags = parseSubcommandFlags(rawArgs, args);
   return await forEachBucket(flags, (bucket) => indexAndReport(bucket, flags, signal));
 }
 

@@ -11,12 +11,7 @@ import { inspectIndex } from "../../../core/storage/repair/inspect-index.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
 import { Output } from "../../terminal/output.ts";
-import {
-  BUCKET_ARGS,
-  dropSubcommandName,
-  openBucketFromFlags,
-  readLocation,
-} from "./bucket-tools.ts";
+import { BUCKET_ARGS, openBucketFromFlags, readLocation } from "./bucket-tools.ts";
 import {
   chunkToJson,
   formatBlockLines,
@@ -49,7 +44,7 @@ Examples:
   lokits compact inspect /tmp/copied.tsdb.gz --series`,
   },
   args,
-  run: ({ rawArgs }) => inspect(dropSubcommandName(rawArgs)),
+  run: ({ rawArgs }) => inspect(rawArgs),
 });
 
 async function inspect(rawArgs: readonly string[]): Promise<number> {

@@ -24,7 +24,6 @@ import {
   assertTenantsExist,
   BUCKET_ARGS,
   createReportWriter,
-  dropSubcommandName,
   formatByteCount,
   parseSubcommandFlags,
   QUIET_ARGS,
@@ -106,7 +105,7 @@ Examples:
   lokits compact migrate --store s3://logs --to file:///copy --tenant team-a=team-b --from 2023-10-01 --to 2023-11-01`,
   },
   args,
-  run: ({ rawArgs }) => runInterruptible((signal) => migrate(dropSubcommandName(rawArgs), signal)),
+  run: ({ rawArgs }) => runInterruptible((signal) => migrate(rawArgs, signal)),
 });
 
 async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {

@@ -8,7 +8,7 @@ import { type ArgsDef, defineCommand } from "citty";
 import { createScratchDisk } from "../../../adapters/disk/unnamed-file.ts";
 import { watchLimit } from "../../../adapters/runtime/bun/gc.ts";
 import { loadConfig } from "../../../core/config/load.ts";
-import type { Logger } from "../../../core/ports/logger.ts";
+import { type Logger, NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { NOOP_METER } from "../../../core/ports/meter.ts";
 import { listIndexLocations } from "../../../core/server/roles/compactor.ts";
 import type { PassOptions } from "../../../core/storage/compactor/pass.ts";
@@ -32,7 +32,11 @@ import { createCliFlushBarrier } from "../../server/compactor/flush-barrier.ts";
 import { buildCheckedSettings } from "../../server/config.ts";
 import { protectExistingData, protectForDryRun } from "../../stores/bucket-origin.ts";
 import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
-import { createServerBuckets, openWritableBuckets } from "../../stores/open-buckets.ts";
+import {
+  createServerBuckets,
+  openBuckets,
+  openWritableBuckets,
+} from "../../stores/open-buckets.ts";
 import { createCliSegmentSettings } from "../../stores/segment-settings.ts";
 import { openServerLogs } from "../../stores/server-logs.ts";
 import { describesServer, openServerStores, toLoadOptions } from "../../stores/store-config.ts";
@@ -106,6 +110,21 @@ export const EXIT_LEASE_HELD = 3;
 /** Exit code: shorter retention awaits confirmation, and everything else was done. */
 const EXIT_UNCONFIRMED = 4;
 
+const TOOL_SUMMARIES: Record<string, string> = {
+  inspect: "show one chunk or index file",
+  verify: "list what is missing, truncated, damaged or orphaned",
+  rebuild: "rebuild the index from the chunks",
+  "accept-loss": "let queries succeed without lost lines",
+  backup: "make a consistent copy of a bucket that is in use",
+  migrate: "copy a bucket, or convert its index",
+  stats: "count lines, bytes, streams and label values by tenant and day",
+  index: "build missing index segments",
+};
+
+const TOOL_LINES = Object.entries(TOOL_SUMMARIES).map(
+  ([name, text]) => `  compact ${name.padEnd(11)} ${text}`,
+);
+
 export const command = defineCommand({
   meta: {
     name: "compact",
@@ -118,14 +137,29 @@ Exit codes: 1 a table failed, 3 another compactor is running, 4 shorter retentio
 Examples:
   lokits compact --store file:///srv/loki
   lokits compact --data-dir /var/lib/lokits --retention 30d
-  lokits compact --config.file /etc/loki/config.yaml --dry-run`,
+  lokits compact --config.file /etc/loki/config.yaml --dry-run
+
+Tools:
+${TOOL_LINES.join("\n")}`,
   },
   args,
-  run: ({ rawArgs }) => runInterruptible((signal) => compact(rawArgs, signal)),
+  run: ({ rawArgs }) => runCheckedPass(parseFlags(rawArgs, args)),
 });
 
-async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
-  const flags = parseFlags(rawArgs, args);
+/** Without these checks, a mistyped read-only subcommand would start a pass and modify the bucket. */
+async function runCheckedPass(flags: Flags): Promise<number> {
+  const [subcommand] = flags.positionals;
+  if (subcommand !== undefined) {
+    const names = Object.keys(TOOL_SUMMARIES).join(", ");
+    throw new UsageError(
+      `unknown subcommand "${subcommand}", want one of ${names}, or none for one pass`,
+    );
+  }
+  await openBuckets({ ...readPassLocation(flags), logger: NOOP_LOGGER, mustExist: true });
+  return await runInterruptible((signal) => compact(flags, signal));
+}
+
+async function compact(flags: Flags, signal: AbortSignal): Promise<number> {
   const quiet = flags.isEnabled("quiet");
   // Validate the flags before changing anything.
   const streams = flags.integer("streams") ?? 0;
@@ -199,7 +233,7 @@ export async function runWithLease<T>(
   return result;
 }
 
-export function readPassLocation(flags: Flags): ReturnType<typeof readLocation> {
+function readPassLocation(flags: Flags): ReturnType<typeof readLocation> {
   return { ...readLocation(flags), retention: flags.text("retention") };
 }
 

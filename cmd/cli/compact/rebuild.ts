@@ -21,7 +21,6 @@ import { Progress } from "../../terminal/progress.ts";
 import {
   BUCKET_ARGS,
   createReportWriter,
-  dropSubcommandName,
   forEachBucket,
   parseSubcommandFlags,
   QUIET_ARGS,
@@ -80,7 +79,7 @@ Examples:
   lokits compact rebuild --config.file /etc/loki/config.yaml --replace --resume rebuild.json`,
   },
   args,
-  run: ({ rawArgs }) => runInterruptible((signal) => rebuild(dropSubcommandName(rawArgs), signal)),
+  run: ({ rawArgs }) => runInterruptible((signal) => rebuild(rawArgs, signal)),
 });
 
 async function rebuild(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {

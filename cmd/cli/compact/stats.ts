@@ -17,7 +17,6 @@ import { Progress } from "../../terminal/progress.ts";
 import { formatTextTable } from "../../terminal/text-table.ts";
 import {
   BUCKET_ARGS,
-  dropSubcommandName,
   forEachBucket,
   formatByteCount,
   parseSubcommandFlags,
@@ -47,7 +46,7 @@ Examples:
   lokits compact stats --store s3://logs --tenant team-a --top 50 --output jsonl`,
   },
   args,
-  run: ({ rawArgs }) => stats(dropSubcommandName(rawArgs)),
+  run: ({ rawArgs }) => stats(rawArgs),
 });
 
 async function stats(rawArgs: readonly string[]): Promise<number> {

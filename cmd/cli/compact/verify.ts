@@ -19,7 +19,6 @@ import { parseDuration } from "../../terminal/time-flags.ts";
 import {
   BUCKET_ARGS,
   createReportWriter,
-  dropSubcommandName,
   forEachBucket,
   formatByteCount,
   parseSubcommandFlags,
@@ -66,7 +65,7 @@ Examples:
   lokits compact verify --store s3://logs --resume verify.json --output jsonl`,
   },
   args,
-  run: ({ rawArgs }) => runInterruptible((signal) => verify(dropSubcommandName(rawArgs), signal)),
+  run: ({ rawArgs }) => runInterruptible((signal) => verify(rawArgs, signal)),
 });
 
 async function verify(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {

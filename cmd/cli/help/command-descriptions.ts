@@ -1,6 +1,6 @@
 /** Describes commands and their options as plain data, for help, completions and the manual page. */
 
-import type { ArgsDef, CommandDef } from "citty";
+import type { ArgsDef, CommandDef, CommandMeta } from "citty";
 import { FLAGS_WITH_VALUE, PROCESS_FLAGS, VALUE_HINTS } from "../../../core/config/flags.ts";
 import type { FlagDefinitions } from "../../terminal/flags.ts";
 
@@ -26,12 +26,13 @@ export interface OptionDescription {
   readonly defaultValue: string | undefined;
 }
 
-export async function describeCommand(
+export function describeCommand(
   name: string,
   command: CommandDef,
   subcommandNames: readonly string[],
-): Promise<CommandDescription> {
-  const [summary = "", ...rest] = (await resolveDescription(command)).split("\n");
+): CommandDescription {
+  const { description = "" } = (command.meta ?? {}) as CommandMeta;
+  const [summary = "", ...rest] = description.split("\n");
   const entries = Object.entries((command.args ?? {}) as ArgsDef).filter(([option]) =>
     appliesTo(name, option),
   );
@@ -68,11 +69,6 @@ const HELP = describeOption([
   "help",
   { type: "boolean", alias: "h", description: "Print this help" },
 ]);
-
-async function resolveDescription({ meta }: CommandDef): Promise<string> {
-  const resolved = await (typeof meta === "function" ? meta() : meta);
-  return resolved?.description ?? "";
-}
 
 /** The process flags of `serve`. The flags for configuration keys are too many to list. */
 const SERVE_OPTIONS = Object.entries(PROCESS_FLAGS)

@@ -82,9 +82,9 @@ test("help output matches its snapshots at four terminal widths", () => {
   }
 });
 
-test("docs/reference/flags.md is current", async () => {
+test("docs/reference/flags.md is current", () => {
   const file = join(import.meta.dirname, "../../../docs/reference/flags.md");
-  const text = await renderFlagReference(commands);
+  const text = renderFlagReference(commands);
   if (process.env["RECORD"] === "1") writeFileSync(file, text);
   assert.equal(readFileSync(file, "utf8"), text, "update it: RECORD=1 bun test ./cmd/cli/help");
 });

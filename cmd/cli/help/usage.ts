@@ -208,6 +208,7 @@ const COMMON_OPTIONS: Readonly<Record<string, readonly string[]>> = {
   volume_range: ["since", "from", "to", "step", "limit", "targetLabels", "table", "store", "addr"],
   "detected-fields": ["since", "from", "to", "limit", "line-limit", "output", "store", "addr"],
   delete: ["from", "to", "since", "request-id", "force", "addr", "org-id"],
+  "compact accept-loss": ["store", "data-dir", "addr", "dry-run", "since", "from", "to"],
   "rules diff": ["prune", "fail-on-diff", "output", "addr", "org-id"],
   "rules sync": ["prune", "output", "addr", "org-id"],
   "rules backfill": [

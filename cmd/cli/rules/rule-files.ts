@@ -51,12 +51,9 @@ export interface Finding extends Omit<RuleProblem, "kind"> {
   readonly level: "error" | "warn" | "note";
 }
 
-/**
- * Parses the flags of a `rules` subcommand, skipping its name in the first argument. At least one
- * file or folder is required.
- */
+/** Parses the flags of a `rules` subcommand. At least one file or folder is required. */
 export function parseSubcommandFlags(rawArgs: readonly string[], args: ArgsDef): Flags {
-  const flags = parseFlags(rawArgs.slice(1), args);
+  const flags = parseFlags(rawArgs, args);
   if (flags.positionals.length === 0) throw new UsageError("files or folders are required");
   return flags;
 }

@@ -1,30 +1,8 @@
-/**
- * `lokits rules`: dispatches to the subcommands that check, test and upload alerting and recording
- * rules.
- */
+/** `lokits rules` without a subcommand, which provides the help and a usage error. */
 import { type CommandDef, defineCommand } from "citty";
 import { UsageError } from "../../terminal/flags.ts";
 
-const SUBCOMMANDS: ReadonlyMap<string, () => Promise<CommandDef>> = new Map([
-  ["check", async () => (await import("./check.ts")).checkCommand],
-  ["lint", async () => (await import("./check.ts")).lintCommand],
-  ["test", async () => (await import("./unit-tests.ts")).command],
-  ["diff", async () => (await import("./sync.ts")).diffCommand],
-  ["sync", async () => (await import("./sync.ts")).syncCommand],
-  ["backfill", async () => (await import("./backfill.ts")).command],
-]);
-
-/**
- * Loads the subcommand named by the first argument. Falls back to the parent command, which
- * provides the help and a usage error.
- */
-export async function resolveRulesCommand([
-  subcommand = "",
-]: readonly string[]): Promise<CommandDef> {
-  return (await SUBCOMMANDS.get(subcommand)?.()) ?? command;
-}
-
-const command: CommandDef = defineCommand({
+export const command: CommandDef = defineCommand({
   meta: {
     name: "rules",
     description: `Check, test and upload alerting and recording rules
@@ -44,7 +22,7 @@ Tools:
   args: {},
   run: ({ rawArgs: [subcommand = ""] }) => {
     throw new UsageError(
-      `expected one of ${[...SUBCOMMANDS.keys()].join(", ")} but got "${subcommand}"`,
+      `expected one of check, lint, test, diff, sync, backfill but got "${subcommand}"`,
     );
   },
 });

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ArgsDef } from "citty";
 import { parseAllDocuments } from "yaml";
-import { COMMANDS } from "../../../cmd/cli/commands.ts";
+import { findCommand } from "../../../cmd/cli/commands.ts";
 import { parseFlags } from "../../../cmd/terminal/flags.ts";
 import { splitShellWords } from "../../../cmd/testing/shell-words.ts";
 import { readAgentConfig } from "../../../core/agent/config/config.ts";
@@ -69,7 +69,7 @@ test("every command in the manual exists and takes the flags shown", async () =>
       const end = words.findIndex((word) => SHELL_OPERATOR.test(word));
       const args = end < 0 ? words : words.slice(0, end);
       try {
-        const command = await COMMANDS[name]!(args);
+        const command = await findCommand(name, args)![0]();
         const ownArgs = args.filter((word) => !isGoStyleFlag(word));
         // Besides its own flags, doctor takes those of the server.
         if (name === "serve" || (name === "doctor" && /--(store|data-dir)/.test(line)))
