@@ -1,4 +1,5 @@
 /** `lokits alerts`: lists a server's firing and pending alerts, and the rules that fail. */
+
 import { type ArgsDef, defineCommand } from "citty";
 import { formatTime } from "../../core/lib/go/time-layout.ts";
 import { createLabels, printLabels } from "../../core/lib/labels/labels.ts";
@@ -8,15 +9,14 @@ import { msToNs } from "../../core/model/time.ts";
 import { Client } from "../client/client.ts";
 import { CLIENT_ARGS, GLOBAL_ARGS, parseClientOptions } from "../client/client-flags.ts";
 import { getListField } from "../client/response.ts";
-import { print } from "../terminal/output.ts";
+import { print, REPORT_OUTPUT_ARG } from "../terminal/output.ts";
 import { warn } from "../terminal/stderr-log.ts";
 import { formatTextTable } from "../terminal/text-table.ts";
 import { resolveTimezone } from "../terminal/timezone.ts";
 import { parseApiFlags } from "./logcli/loki-api.ts";
-import { OUTPUT_ARG } from "./query/query-flags.ts";
 
 const args: ArgsDef = {
-  output: { ...OUTPUT_ARG, options: ["default", "jsonl"] },
+  output: REPORT_OUTPUT_ARG,
   ...CLIENT_ARGS,
   timezone: GLOBAL_ARGS["timezone"]!,
   quiet: GLOBAL_ARGS["quiet"]!,

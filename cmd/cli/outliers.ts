@@ -1,4 +1,5 @@
 /** `lokits outliers`: prints the field values and messages that set a time range apart. */
+
 import { type ArgsDef, defineCommand } from "citty";
 import { systemClock } from "../../adapters/runtime/bun/clock.ts";
 import { stripPatternTimestamp } from "../../core/analysis/logfile/line-layout.ts";
@@ -11,13 +12,12 @@ import type { AnalyzedRange, Outliers, SideCounts } from "../../core/ports/analy
 import { CLIENT_ARGS, GLOBAL_ARGS } from "../client/client-flags.ts";
 import { parseSearchInput, translateForRemote } from "../query/search-syntax.ts";
 import { UsageError } from "../terminal/flags.ts";
-import { print } from "../terminal/output.ts";
+import { print, REPORT_OUTPUT_ARG } from "../terminal/output.ts";
 import { formatTextTable } from "../terminal/text-table.ts";
 import { parseTime, parseTimeRangeFlags } from "../terminal/time-flags.ts";
 import { resolveTimezone } from "../terminal/timezone.ts";
 import { openApi, parseApiFlags } from "./logcli/loki-api.ts";
 import {
-  OUTPUT_ARG,
   parseRemoteLocation,
   STORE_ARGS,
   STRICT_ARG,
@@ -42,7 +42,7 @@ const args: ArgsDef = {
     valueHint: "TIME",
     description: "End of that time; by default the start of the range",
   },
-  output: { ...OUTPUT_ARG, options: ["default", "jsonl"] },
+  output: REPORT_OUTPUT_ARG,
   strict: STRICT_ARG,
   ...STORE_ARGS,
   ...CLIENT_ARGS,

@@ -2,7 +2,9 @@
  * Writes command results to stdout, with buffering, terminal escaping and handling of closed pipes.
  * It also defines the log entry type that all output formats print.
  */
+
 import { writeSync } from "node:fs";
+import type { ArgsDef } from "citty";
 import { rawBytes } from "../../core/lib/bytes/raw-text.ts";
 import type { Labels } from "../../core/model/labels.ts";
 import { isRedirected } from "../platform/standard-streams.ts";
@@ -10,6 +12,15 @@ import { escapeForTerminal } from "../platform/terminal-escape.ts";
 
 /** `lines` is grep's format, and `github` prints GitHub Actions annotations. */
 export type OutputMode = "default" | "raw" | "jsonl" | "lines" | "github" | "pretty" | "csv";
+
+/** The `--output` flag of a command that prints a report. */
+export const REPORT_OUTPUT_ARG: ArgsDef[string] = {
+  type: "enum",
+  alias: "o",
+  options: ["default", "jsonl"],
+  default: "default",
+  description: "Output format",
+};
 
 export interface OutputEntry {
   readonly time: bigint;

@@ -3,6 +3,7 @@
  * work directly on a bucket of stored logs: common flags, opening the bucket, printing results as
  * text or JSON, and stopping cleanly on Ctrl-C.
  */
+
 import type { ArgsDef } from "citty";
 import { toHex } from "../../../core/lib/bytes/binary-text.ts";
 import { type Logger, NOOP_LOGGER } from "../../../core/ports/logger.ts";
@@ -13,18 +14,8 @@ import { isInsideBucket } from "../../stores/nested-buckets.ts";
 import { openBucket, openNamedBuckets, resolveStores } from "../../stores/open-buckets.ts";
 import type { ServerFlags } from "../../stores/store-config.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
-import { Output, print } from "../../terminal/output.ts";
+import { Output, print, REPORT_OUTPUT_ARG } from "../../terminal/output.ts";
 import type { Progress } from "../../terminal/progress.ts";
-
-export const REPORT_ARGS: ArgsDef = {
-  output: {
-    type: "enum",
-    alias: "o",
-    options: ["default", "jsonl"],
-    default: "default",
-    description: "Output format",
-  },
-};
 
 export const DATA_DIR_ARGS: ArgsDef = {
   "data-dir": {
@@ -42,7 +33,7 @@ export const BUCKET_ARGS: ArgsDef = {
     description: "Loki's configuration, instead of --store or for its schema",
     valueHint: "FILE",
   },
-  ...REPORT_ARGS,
+  output: REPORT_OUTPUT_ARG,
 };
 
 export const QUIET_ARGS: ArgsDef = {

@@ -41,9 +41,9 @@ import { createCliSegmentSettings } from "../../stores/segment-settings.ts";
 import { openServerLogs } from "../../stores/server-logs.ts";
 import { describesServer, openServerStores, toLoadOptions } from "../../stores/store-config.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
-import { print } from "../../terminal/output.ts";
+import { print, REPORT_OUTPUT_ARG } from "../../terminal/output.ts";
 import { parseDuration } from "../../terminal/time-flags.ts";
-import { DATA_DIR_ARGS, REPORT_ARGS, readLocation, runInterruptible } from "./bucket-tools.ts";
+import { DATA_DIR_ARGS, readLocation, runInterruptible } from "./bucket-tools.ts";
 import { formatJsonReport, formatTextReport, isUneventful, listTableFailures } from "./report.ts";
 
 const args: ArgsDef = {
@@ -100,7 +100,7 @@ const args: ArgsDef = {
     alias: "q",
     description: "Log only errors, and print no text report if nothing changed",
   },
-  ...REPORT_ARGS,
+  output: REPORT_OUTPUT_ARG,
 };
 
 const CLEAR_LINE = "\r\x1b[K";

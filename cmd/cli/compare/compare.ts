@@ -1,4 +1,5 @@
 /** `lokits compare`: sends the queries of dashboards, rules and query logs to two servers. */
+
 import { defineCommand } from "citty";
 import { getOrInsert } from "../../../core/model/maps.ts";
 import { nsToMs } from "../../../core/model/time.ts";
@@ -7,7 +8,7 @@ import { CLIENT_ARGS, GLOBAL_ARGS, parseClientOptions } from "../../client/clien
 import { ExitError } from "../../platform/exit-error.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { type FlagDefinitions, type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
-import { closedPipe, print } from "../../terminal/output.ts";
+import { closedPipe, print, REPORT_OUTPUT_ARG } from "../../terminal/output.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { warn } from "../../terminal/stderr-log.ts";
 import { defaultToLastHour, parseTimeRangeFlags } from "../../terminal/time-flags.ts";
@@ -77,13 +78,7 @@ const args: FlagDefinitions = {
     valueHint: "N",
     description: "Skip the queries after this many; by default all are compared",
   },
-  output: {
-    type: "enum",
-    alias: "o",
-    options: ["default", "jsonl"],
-    default: "default",
-    description: "Output format",
-  },
+  output: REPORT_OUTPUT_ARG,
   quiet: GLOBAL_ARGS["quiet"]!,
   timezone: GLOBAL_ARGS["timezone"]!,
   ...Object.fromEntries(

@@ -1,11 +1,12 @@
 /** `lokits cost`: prints what takes the most storage and query time, and how to drop it. */
+
 import { type ArgsDef, defineCommand } from "citty";
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
 import type { CostReport, QueryCost } from "../../../core/ports/analysis.ts";
 import { ResponseError } from "../../client/client.ts";
 import { CLIENT_ARGS, GLOBAL_ARGS } from "../../client/client-flags.ts";
 import { getListField } from "../../client/response.ts";
-import { print } from "../../terminal/output.ts";
+import { print, REPORT_OUTPUT_ARG } from "../../terminal/output.ts";
 import { openApi, parseApiFlags } from "../logcli/loki-api.ts";
 import { readsBucket, STORE_ARGS, STRICT_ARG, TIME_RANGE_ARGS } from "../query/query-flags.ts";
 import { renderJsonLines, renderText } from "./render.ts";
@@ -17,13 +18,7 @@ const args: ArgsDef = {
     required: false,
   },
   stages: { type: "boolean", description: "Print the agent's drop stage below each row" },
-  output: {
-    type: "enum",
-    alias: "o",
-    options: ["default", "jsonl"],
-    default: "default",
-    description: "Output format",
-  },
+  output: REPORT_OUTPUT_ARG,
   ...TIME_RANGE_ARGS,
   ...STORE_ARGS,
   ...CLIENT_ARGS,

@@ -2,6 +2,7 @@
  * Defines the flags that the query commands share (time range, text search, bucket and output
  * format), and converts them to the options of queries and of printing.
  */
+
 import type { ArgsDef } from "citty";
 import type { Label } from "../../../core/model/labels.ts";
 import { CLIENT_ARGS, GLOBAL_ARGS, parseClientOptions } from "../../client/client-flags.ts";
@@ -19,6 +20,7 @@ import {
   getWriter,
   isStdoutTerminal,
   type OutputMode,
+  REPORT_OUTPUT_ARG,
   wantsColour,
 } from "../../terminal/output.ts";
 import { findPager, Pager } from "../../terminal/pager.ts";
@@ -152,13 +154,7 @@ export const STRICT_ARG: ArgsDef[string] = {
   description: "Fail if the result is incomplete (the default); --no-strict only warns",
 };
 
-export const OUTPUT_ARG: ArgsDef[string] = {
-  type: "enum",
-  alias: "o",
-  options: ["default", "raw", "jsonl"],
-  default: "default",
-  description: "Output format",
-};
+export const OUTPUT_ARG = { ...REPORT_OUTPUT_ARG, options: ["default", "raw", "jsonl"] };
 
 export const LINE_FORMAT_ARGS: ArgsDef = {
   output: {

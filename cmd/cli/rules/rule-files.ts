@@ -1,4 +1,5 @@
 /** Reads rule files and formats their problems for the `lokits rules` subcommands. */
+
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { ArgsDef } from "citty";
@@ -8,6 +9,7 @@ import { escapeForTerminal } from "../../platform/terminal-escape.ts";
 import { readTextFile } from "../../platform/text-file.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
 import { formatAnnotation } from "../../terminal/github-annotation.ts";
+import { REPORT_OUTPUT_ARG } from "../../terminal/output.ts";
 import { parseDuration } from "../../terminal/time-flags.ts";
 
 export const FILES_ARG = {
@@ -17,13 +19,7 @@ export const FILES_ARG = {
 } as const;
 
 /** The flag that selects the output format. */
-export const REPORT_ARG: ArgsDef[string] = {
-  type: "enum",
-  alias: "o",
-  options: ["default", "jsonl", "github"],
-  default: "default",
-  description: "Output format",
-};
+export const REPORT_ARG = { ...REPORT_OUTPUT_ARG, options: ["default", "jsonl", "github"] };
 
 export const INTERVAL_ARG = {
   type: "string",

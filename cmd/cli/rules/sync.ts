@@ -2,6 +2,7 @@
  * `lokits rules diff` and `lokits rules sync`: compare rule files with a lokits or Loki server, and
  * update it.
  */
+
 import { parse } from "node:path";
 import { type ArgsDef, type CommandDef, defineCommand } from "citty";
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
@@ -13,7 +14,7 @@ import { CLIENT_ARGS, parseClientOptions } from "../../client/client-flags.ts";
 import { excerpt } from "../../client/response.ts";
 import { escapeForTerminal } from "../../platform/terminal-escape.ts";
 import type { Flags } from "../../terminal/flags.ts";
-import { print } from "../../terminal/output.ts";
+import { print, REPORT_OUTPUT_ARG } from "../../terminal/output.ts";
 import {
   FILES_ARG,
   parseSubcommandFlags,
@@ -26,13 +27,7 @@ const PATH = "/loki/api/v1/rules";
 const syncArgs: ArgsDef = {
   files: FILES_ARG,
   prune: { type: "boolean", description: "Also delete namespaces that are not in the files" },
-  output: {
-    type: "enum",
-    alias: "o",
-    options: ["default", "jsonl"],
-    default: "default",
-    description: "Output format",
-  },
+  output: REPORT_OUTPUT_ARG,
   ...CLIENT_ARGS,
 };
 const diffArgs: ArgsDef = {
