@@ -15,15 +15,15 @@ import { Client, ResponseError } from "../../client/client.ts";
 import { CLIENT_ARGS, GLOBAL_ARGS, parseClientOptions } from "../../client/client-flags.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
-import { Progress } from "../../terminal/progress.ts";
 import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
 import { TIME_RANGE_ARGS } from "../query/query-flags.ts";
 import {
   BUCKET_ARGS,
-  createReportWriter,
+  createReporter,
   forEachBucket,
   parseSubcommandFlags,
   QUIET_ARGS,
+  type Reporter,
   runInterruptible,
 } from "./bucket-tools.ts";
 import { EXIT_LEASE_HELD, loadPassOptions, runWithLease } from "./pass.ts";
@@ -54,8 +54,6 @@ Examples:
   run: ({ rawArgs }) => runInterruptible((signal) => acceptLoss(rawArgs, signal)),
 });
 
-type PrintRecord = ReturnType<typeof createReportWriter>;
-
 async function acceptLoss(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
   const flags = parseSubcommandFlags(rawArgs, args);
   const hasBucket = ["store", "data-dir", "config.file"].some(flags.wasPassed);
@@ -72,10 +70,9 @@ async function acceptLoss(rawArgs: readonly string[], signal: AbortSignal): Prom
     );
   if (flags.wasPassed("org-id"))
     throw new UsageError("a loss is accepted for all tenants: omit --org-id");
-  const progress = new Progress("accept-loss", { quiet: flags.isEnabled("quiet"), unit: "chunks" });
-  const printRecord = createReportWriter(flags, progress);
-  if (hasServer) await acceptWalLoss(flags, printRecord);
-  return hasBucket ? await acceptBucketLoss(flags, { printRecord, progress, signal }) : 0;
+  const reporter = createReporter(flags, "accept-loss", "chunks");
+  if (hasServer) await acceptWalLoss(flags, reporter);
+  return hasBucket ? await acceptBucketLoss(flags, reporter, signal) : 0;
 }
 
 interface WalLoss {
@@ -85,7 +82,7 @@ interface WalLoss {
   readonly tenants: readonly string[];
 }
 
-async function acceptWalLoss(flags: Flags, printRecord: PrintRecord): Promise<void> {
+async function acceptWalLoss(flags: Flags, { printRecord }: Reporter): Promise<void> {
   const client = new Client(parseClientOptions(flags));
   const response = await client.send("/ingester/accept_loss", { method: "POST" }).catch((cause) => {
     if (!(cause instanceof ResponseError && cause.status === 404)) throw cause;
@@ -113,11 +110,8 @@ async function acceptWalLoss(flags: Flags, printRecord: PrintRecord): Promise<vo
 
 async function acceptBucketLoss(
   flags: Flags,
-  {
-    printRecord,
-    progress,
-    signal,
-  }: { printRecord: PrintRecord; progress: Progress; signal: AbortSignal },
+  { printRecord, progress }: Reporter,
+  signal: AbortSignal,
 ): Promise<number> {
   const { start, end } = parseTimeRangeFlags(flags, runtime.clock.now());
   const window = {

@@ -7,11 +7,10 @@ import { type BackupReport, backUp } from "../../../core/storage/compactor/backu
 import { runtime } from "../../platform/runtime.ts";
 import { openBucket } from "../../stores/open-buckets.ts";
 import { UsageError } from "../../terminal/flags.ts";
-import { Progress } from "../../terminal/progress.ts";
 import {
   assertTargetOutsideSource,
   BUCKET_ARGS,
-  createReportWriter,
+  createReporter,
   formatByteCount,
   parseSubcommandFlags,
   QUIET_ARGS,
@@ -61,8 +60,7 @@ async function backup(rawArgs: readonly string[], signal: AbortSignal): Promise<
   if (buckets.some((bucket) => bucket.objects !== objects || bucket.indexObjects !== objects))
     throw new UsageError("the configuration has several stores: copy each with --store");
   const target = await openBucket({ store: address, config: undefined, logger });
-  const progress = new Progress("backup", { quiet: flags.isEnabled("quiet"), unit: "objects" });
-  const printRecord = createReportWriter(flags, progress);
+  const { progress, printRecord, printFinding } = createReporter(flags, "backup", "objects");
   const report = await backUp({
     ...runtime,
     objects,
@@ -75,8 +73,7 @@ async function backup(rawArgs: readonly string[], signal: AbortSignal): Promise<
     signal,
     appliedDeletes: () => loadAppliedDeletes(flags),
     onObject: (bytes, totalBytes) => progress.add({ bytes, items: 1, totalBytes }),
-    onFinding: (finding) =>
-      printRecord(finding, `${finding.kind}  ${finding.key}  ${finding.what}`),
+    onFinding: printFinding,
   }).finally(() => progress.done());
   const { hasAllLines } = source;
   await printRecord({ kind: "report", ...report, hasAllLines }, formatSummary(report, hasAllLines));

@@ -5,8 +5,8 @@
  */
 
 import type { ArgsDef } from "citty";
-import { toHex } from "../../../core/lib/bytes/binary-text.ts";
 import { type Logger, NOOP_LOGGER } from "../../../core/ports/logger.ts";
+import type { Finding } from "../../../core/storage/repair/finding.ts";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { INTERRUPTED, onStop } from "../../platform/stop-signals.ts";
@@ -14,8 +14,8 @@ import { isInsideBucket } from "../../stores/nested-buckets.ts";
 import { openBucket, openNamedBuckets, resolveStores } from "../../stores/open-buckets.ts";
 import type { ServerFlags } from "../../stores/store-config.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
-import { Output, print, REPORT_OUTPUT_ARG } from "../../terminal/output.ts";
-import type { Progress } from "../../terminal/progress.ts";
+import { print, REPORT_OUTPUT_ARG } from "../../terminal/output.ts";
+import { Progress } from "../../terminal/progress.ts";
 
 export const DATA_DIR_ARGS: ArgsDef = {
   "data-dir": {
@@ -68,21 +68,24 @@ export function parseSubcommandFlags(rawArgs: readonly string[], args: ArgsDef):
   return flags;
 }
 
-/**
- * Returns a function that clears the progress line and immediately prints a finding as text or
- * JSON.
- */
-export function createReportWriter(
-  flags: Flags,
-  progress: Progress,
-): (value: object, text: string) => Promise<void> {
+export interface Reporter {
+  readonly progress: Progress;
+  /** Clears the progress line, and immediately prints a record as text or JSON. */
+  printRecord(value: object, text: string): Promise<void>;
+  printFinding(finding: Finding): Promise<void>;
+}
+
+/** `title` and `unit` are those of the progress line. */
+export function createReporter(flags: Flags, title: string, unit: string): Reporter {
   const json = flags.text("output") === "jsonl";
-  const output = new Output();
-  return async (value, text) => {
+  const progress = new Progress(title, { quiet: flags.isEnabled("quiet"), unit });
+  const printRecord: Reporter["printRecord"] = (value, text) => {
     progress.done();
-    await output.line(json ? JSON.stringify(value) : text);
-    await output.flush();
+    return print([json ? JSON.stringify(value) : text]);
   };
+  const printFinding = (finding: Finding) =>
+    printRecord(finding, `${finding.kind}  ${finding.key}  ${finding.what}`);
+  return { progress, printRecord, printFinding };
 }
 
 /**
@@ -190,9 +193,7 @@ export function formatHex64(value: bigint): string {
 }
 
 export function formatHex32(value: number): string {
-  const bytes = new Uint8Array(4);
-  new DataView(bytes.buffer).setUint32(0, value);
-  return toHex(bytes);
+  return (value >>> 0).toString(16).padStart(8, "0");
 }
 
 /** Formats a size with decimal units, such as `1.5 MB`. */

@@ -7,10 +7,9 @@ import { type ArgsDef, defineCommand } from "citty";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { INTERRUPTED } from "../../platform/stop-signals.ts";
 import type { Flags } from "../../terminal/flags.ts";
-import { Progress } from "../../terminal/progress.ts";
 import {
   BUCKET_ARGS,
-  createReportWriter,
+  createReporter,
   forEachBucket,
   formatByteCount,
   parseSubcommandFlags,
@@ -50,11 +49,7 @@ async function run(rawArgs: readonly string[], signal: AbortSignal): Promise<num
 }
 
 async function indexAndReport(bucket: Bucket, flags: Flags, signal: AbortSignal): Promise<number> {
-  const progress = new Progress("index segments", {
-    quiet: flags.isEnabled("quiet"),
-    unit: "chunks",
-  });
-  const printRecord = createReportWriter(flags, progress);
+  const { progress, printRecord, printFinding } = createReporter(flags, "index segments", "chunks");
   const dryRun = flags.isEnabled("dry-run");
   let findings = 0;
   const report = await indexBucket(bucket, {
@@ -63,7 +58,7 @@ async function indexAndReport(bucket: Bucket, flags: Flags, signal: AbortSignal)
     onChunk: (bytes, total) => progress.add({ bytes, items: 1, totalBytes: total }),
     onFinding: (finding) => {
       findings++;
-      return printRecord(finding, `${finding.kind}  ${finding.key}  ${finding.what}`);
+      return printFinding(finding);
     },
   });
   await printRecord({ kind: "report", dryRun, ...report }, formatSummary(report, dryRun));

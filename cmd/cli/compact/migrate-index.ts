@@ -17,8 +17,7 @@ import { stderrLogger } from "../../platform/logger.ts";
 import { INTERRUPTED } from "../../platform/stop-signals.ts";
 import { readTextFile } from "../../platform/text-file.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
-import { Progress } from "../../terminal/progress.ts";
-import { createReportWriter } from "./bucket-tools.ts";
+import { createReporter } from "./bucket-tools.ts";
 import { EXIT_LEASE_HELD, loadPassOptions, runWithLease } from "./pass.ts";
 
 /** Flags of `compact migrate` that apply only when copying a bucket. */
@@ -61,8 +60,7 @@ async function migrateAll(
   { flags, config }: { readonly flags: Flags; readonly config: Config | undefined },
 ): Promise<number> {
   const dryRun = flags.isEnabled("dry-run");
-  const progress = new Progress("migrate", { quiet: flags.isEnabled("quiet"), unit: "chunks" });
-  const printRecord = createReportWriter(flags, progress);
+  const { progress, printRecord, printFinding } = createReporter(flags, "migrate", "chunks");
   const totals = { tables: 0, chunks: 0, lines: 0, removed: 0, damaged: 0 };
   let complete = true;
   for (const [index, { store, prefix, chunks }] of locations.entries()) {
@@ -76,8 +74,7 @@ async function migrateAll(
       ...(signal !== undefined && { signal }),
       // The tables of a local index go to the store of the oldest period.
       local: index === 0 && config !== undefined ? openLocalIndex(config) : undefined,
-      onFinding: (finding) =>
-        printRecord(finding, `${finding.kind}  ${finding.key}  ${finding.what}`),
+      onFinding: printFinding,
       onTable: (table) =>
         printRecord(
           { kind: "table", ...table },

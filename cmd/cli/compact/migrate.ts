@@ -17,13 +17,12 @@ import { runtime } from "../../platform/runtime.ts";
 import { INTERRUPTED } from "../../platform/stop-signals.ts";
 import { openBucket } from "../../stores/open-buckets.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
-import { Progress } from "../../terminal/progress.ts";
 import { parseTime } from "../../terminal/time-flags.ts";
 import {
   assertTargetOutsideSource,
   assertTenantsExist,
   BUCKET_ARGS,
-  createReportWriter,
+  createReporter,
   formatByteCount,
   parseSubcommandFlags,
   QUIET_ARGS,
@@ -148,8 +147,7 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
     tenants: flags.list("tenant"),
     window,
   });
-  const progress = new Progress("migrate", { quiet: flags.isEnabled("quiet"), unit: "chunks" });
-  const printRecord = createReportWriter(flags, progress);
+  const { progress, printRecord, printFinding } = createReporter(flags, "migrate", "chunks");
   const resumed = await resume.load();
   const listDeletes = () => loadDeletes(flags);
   // The policy names tenants, and tells a default server that the schema is its own.
@@ -203,8 +201,7 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
       bytesRead += bytes;
       progress.add({ bytes, items: 1, totalBytes: total });
     },
-    onFinding: (finding) =>
-      printRecord(finding, `${finding.kind}  ${finding.key}  ${finding.what}`),
+    onFinding: printFinding,
     onTable: (table, tenant, lines) =>
       printRecord(
         { kind: "table", table, tenant, lines },

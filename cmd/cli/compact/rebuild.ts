@@ -17,10 +17,9 @@ import { discoverSchema } from "../../../core/storage/store/index/discover-schem
 import { runtime } from "../../platform/runtime.ts";
 import { INTERRUPTED } from "../../platform/stop-signals.ts";
 import type { Flags } from "../../terminal/flags.ts";
-import { Progress } from "../../terminal/progress.ts";
 import {
   BUCKET_ARGS,
-  createReportWriter,
+  createReporter,
   forEachBucket,
   parseSubcommandFlags,
   QUIET_ARGS,
@@ -131,8 +130,7 @@ async function rebuildBucket(
     replace,
     tenants,
   });
-  const progress = new Progress("rebuild", { quiet: flags.isEnabled("quiet"), unit: "chunks" });
-  const printRecord = createReportWriter(flags, progress);
+  const { progress, printRecord, printFinding } = createReporter(flags, "rebuild", "chunks");
   const schema = parseSchemaFlags(flags);
   const filters = filtersByTenant(
     flags.isEnabled("ignore-deletes") || dryRun ? [] : await readDeletes(flags),
@@ -171,7 +169,7 @@ async function rebuildBucket(
     onObject: (bytes, total) => progress.add({ bytes, items: 1, totalBytes: total }),
     onFinding: (finding) => {
       damaged++;
-      return printRecord(finding, `${finding.kind}  ${finding.key}  ${finding.what}`);
+      return printFinding(finding);
     },
     onJob: (job) => {
       const { table, tenant, chunks, entries, series } = job;

@@ -14,11 +14,10 @@ import { tableNamed } from "../../../core/storage/tsdb/table.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { INTERRUPTED } from "../../platform/stop-signals.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
-import { Progress } from "../../terminal/progress.ts";
 import { parseDuration } from "../../terminal/time-flags.ts";
 import {
   BUCKET_ARGS,
-  createReportWriter,
+  createReporter,
   forEachBucket,
   formatByteCount,
   parseSubcommandFlags,
@@ -100,8 +99,7 @@ async function verifyAndReport(
   const state = await resume.load();
   // A resumed run keeps its seed, so that it continues with the same sample.
   const seed = state?.seed ?? flags.integer("seed") ?? runtime.random.int(0, 2 ** 31);
-  const progress = new Progress("verify", { quiet: flags.isEnabled("quiet"), unit: "objects" });
-  const printRecord = createReportWriter(flags, progress);
+  const { progress, printRecord } = createReporter(flags, "verify", "objects");
   const report = await verifyBucket({
     store: bucket.objects,
     codecs: runtime.codecs,
