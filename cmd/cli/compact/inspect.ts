@@ -10,7 +10,7 @@ import { inspectChunk } from "../../../core/storage/repair/inspect-chunk.ts";
 import { inspectIndex } from "../../../core/storage/repair/inspect-index.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
-import { Output } from "../../terminal/output.ts";
+import { Output, print } from "../../terminal/output.ts";
 import { BUCKET_ARGS, openBucketFromFlags, readLocation } from "./bucket-tools.ts";
 import {
   chunkToJson,
@@ -52,81 +52,62 @@ async function inspect(rawArgs: readonly string[]): Promise<number> {
   const keys = [...flags.list("key"), ...flags.positionals];
   if (keys.length === 0) throw new UsageError("a key or a file is required");
   const read = await createReader(flags);
-  const printer = new ReportPrinter(flags);
   let failed = false;
   for (const key of keys) {
-    const found = await read(key);
-    if (found === undefined) {
+    const bytes = await read(key);
+    if (bytes === undefined) {
       console.error(`lokits compact inspect: ${key}: no such object`);
       failed = true;
-    } else if (await printer.print(found.name, found.bytes)) {
+    } else if (await (isIndex(key, bytes) ? printIndex : printChunk)(key, bytes, flags)) {
       failed = true;
     }
   }
-  await printer.output.flush();
   return failed ? 1 : 0;
 }
 
-type ReadObject = (key: string) => Promise<{ name: string; bytes: Uint8Array } | undefined>;
+type ReadObject = (key: string) => Promise<Uint8Array | undefined>;
 
 async function createReader(flags: Flags): Promise<ReadObject> {
   if (Object.values(readLocation(flags)).every((value) => value === undefined)) {
-    return async (path) => ({ name: path, bytes: new Uint8Array(await readFile(path)) });
+    return async (path) => new Uint8Array(await readFile(path));
   }
   const { objects } = await openBucketFromFlags(flags, NOOP_LOGGER);
   return async (key) => {
     // A chunk's object name depends on the schema and the kind of store, so try each form.
     for (const name of [key, ...candidateNames(key)]) {
       const bytes = await objects.get(name);
-      if (bytes !== undefined) return { name: key, bytes };
+      if (bytes !== undefined) return bytes;
     }
     return undefined;
   };
 }
 
-class ReportPrinter {
-  readonly output = new Output();
-  readonly #isJson: boolean;
-  readonly #includesLines: boolean;
-  readonly #includesSeries: boolean;
+/** Prints the report on a chunk, and returns whether it is damaged. */
+async function printChunk(name: string, bytes: Uint8Array, flags: Flags): Promise<boolean> {
+  const isJson = flags.text("output") === "jsonl";
+  const report = await inspectChunk(name, bytes, runtime.codecs);
+  await print(isJson ? [JSON.stringify(chunkToJson(report))] : formatChunk(report));
+  // Decode a second time, so that the lines follow the report without being buffered.
+  if (flags.isEnabled("lines"))
+    await inspectChunk(name, bytes, runtime.codecs, (block) =>
+      print(formatBlockLines(block, isJson)),
+    );
+  return report.problems.length > 0;
+}
 
-  constructor(flags: Flags) {
-    this.#isJson = flags.text("output") === "jsonl";
-    this.#includesLines = flags.isEnabled("lines");
-    this.#includesSeries = flags.isEnabled("series");
+/** Prints the report on an index file, and returns whether it is damaged. */
+async function printIndex(name: string, bytes: Uint8Array, flags: Flags): Promise<boolean> {
+  const isJson = flags.text("output") === "jsonl";
+  const report = await inspectIndex(name, bytes, runtime.codecs);
+  await print(isJson ? [JSON.stringify(indexToJson(report))] : formatIndex(report));
+  if (flags.isEnabled("series")) {
+    const output = new Output();
+    await inspectIndex(name, bytes, runtime.codecs, async (series) => {
+      for (const line of formatSeries(series, isJson)) await output.line(line);
+    });
+    await output.flush();
   }
-
-  /** Prints the report on a chunk or index file, and returns whether the object is damaged. */
-  async print(name: string, bytes: Uint8Array): Promise<boolean> {
-    return isIndex(name, bytes)
-      ? await this.#printIndex(name, bytes)
-      : await this.#printChunk(name, bytes);
-  }
-
-  async #printChunk(name: string, bytes: Uint8Array): Promise<boolean> {
-    const report = await inspectChunk(name, bytes, runtime.codecs);
-    if (this.#isJson) await this.output.line(JSON.stringify(chunkToJson(report)));
-    else for (const line of formatChunk(report)) await this.output.line(line);
-    if (this.#includesLines) {
-      // Decode a second time, so that the lines follow the report without being buffered.
-      await inspectChunk(name, bytes, runtime.codecs, async (block) => {
-        for (const line of formatBlockLines(block, this.#isJson)) await this.output.line(line);
-      });
-    }
-    return report.problems.length > 0;
-  }
-
-  async #printIndex(name: string, bytes: Uint8Array): Promise<boolean> {
-    const report = await inspectIndex(name, bytes, runtime.codecs);
-    if (this.#isJson) await this.output.line(JSON.stringify(indexToJson(report)));
-    else for (const line of formatIndex(report)) await this.output.line(line);
-    if (this.#includesSeries) {
-      await inspectIndex(name, bytes, runtime.codecs, async (series) => {
-        for (const line of formatSeries(series, this.#isJson)) await this.output.line(line);
-      });
-    }
-    return report.problems.length > 0;
-  }
+  return report.problems.length > 0;
 }
 
 const GZIP_MAGIC = [0x1f, 0x8b];

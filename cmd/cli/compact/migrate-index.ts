@@ -3,7 +3,6 @@
 import { resolve } from "node:path";
 import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
 import type { Config } from "../../../core/config/config.ts";
-import { loadConfig } from "../../../core/config/load.ts";
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
 import { DAY_MS } from "../../../core/model/schema.ts";
 import { formatMigratedConfig } from "../../../core/server/settings/schema-config.ts";
@@ -15,10 +14,10 @@ import {
 } from "../../../core/storage/repair/migrate-index.ts";
 import { stderrLogger } from "../../platform/logger.ts";
 import { INTERRUPTED } from "../../platform/stop-signals.ts";
-import { readTextFile } from "../../platform/text-file.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { createReporter } from "./bucket-tools.ts";
 import { EXIT_LEASE_HELD, loadPassOptions, runWithLease } from "./pass.ts";
+import { loadFile } from "./store-state.ts";
 
 /** Flags of `compact migrate` that apply only when copying a bucket. */
 const COPY_ONLY_FLAGS = [
@@ -39,20 +38,14 @@ export async function migrateIndexes(flags: Flags, signal: AbortSignal): Promise
   const conflicting = COPY_ONLY_FLAGS.find((name) => flags.wasPassed(name));
   if (conflicting !== undefined)
     throw new UsageError(`--${conflicting} applies to a copy, but --index converts in place`);
-  const config = await readConfigFile(flags.text("config.file"));
+  const file = flags.text("config.file");
+  const config = file === undefined ? undefined : (await loadFile(file)).config;
   const options = { ...(await loadPassOptions(flags, stderrLogger("error"))), signal };
   const work = (passOptions: PassOptions) => migrateAll(passOptions, { flags, config });
   const exitCode = flags.isEnabled("dry-run")
     ? await work(options)
     : await runWithLease(options, work);
   return exitCode ?? EXIT_LEASE_HELD;
-}
-
-async function readConfigFile(file: string | undefined): Promise<Config | undefined> {
-  if (file === undefined) return undefined;
-  const args = ["-config.file", file];
-  const { config } = await loadConfig({ args, readFile: readTextFile, env: process.env });
-  return config;
 }
 
 async function migrateAll(

@@ -12,7 +12,7 @@ import {
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { Flags } from "../../terminal/flags.ts";
-import { Output } from "../../terminal/output.ts";
+import { print } from "../../terminal/output.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { formatTextTable } from "../../terminal/text-table.ts";
 import {
@@ -69,11 +69,9 @@ async function printBucketStats(bucket: Bucket, flags: Flags): Promise<number> {
     onFile: ({ size }, total) => progress.add({ bytes: size, items: 1, totalBytes: total }),
   });
   progress.done();
-  const output = new Output();
   const lines =
     flags.text("output") === "jsonl" ? formatJson(report) : formatText(report, maxRows || Infinity);
-  for (const line of lines) await output.line(line);
-  await output.flush();
+  await print(lines);
   for (const { problem } of report.problems) console.error(`lokits compact stats: ${problem}`);
   return report.problems.length > 0 ? 1 : 0;
 }

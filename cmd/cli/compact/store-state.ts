@@ -63,7 +63,7 @@ async function openDeleteStorage(flags: Flags) {
 }
 
 /** Without a file, an empty document gives the defaults. */
-function loadFile(file: string | undefined) {
+export function loadFile(file: string | undefined) {
   return loadConfig({
     args: ["-config.file", file ?? "empty"],
     readFile: file === undefined ? async () => "{}" : readTextFile,
