@@ -3,7 +3,6 @@
  * failed.
  */
 
-import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { authHint, type Client } from "../../client/client.ts";
 import { describeConnectionError, excerpt } from "../../client/response.ts";
 import { fetchWithTransport, openWebSocket } from "../../platform/network.ts";
@@ -117,11 +116,4 @@ export async function diagnoseConnection(client: Client, target: string): Promis
   } catch (error) {
     return `cannot connect to ${client.baseUrl}: ${describeConnectionError(error)}`;
   }
-}
-
-/** Sleeps, and returns early on abort. */
-export async function sleep(ms: number, signal: AbortSignal): Promise<void> {
-  await systemClock.sleep(ms, signal).catch((error) => {
-    if (!signal.aborted) throw error;
-  });
 }

@@ -28,7 +28,6 @@ import {
   diagnoseConnection,
   formatClose,
   receiveFrames,
-  sleep,
   webSocketBase,
 } from "./connection.ts";
 import { TailPrinter } from "./tail-printer.ts";
@@ -148,7 +147,7 @@ export async function follow(flags: Flags, query: string): Promise<number> {
       );
     }
     console.error(`Remote websocket connection closed unexpectedly (${reason}). Connecting again.`);
-    await sleep(Math.min(1000 * failures, 10_000), stop.signal);
+    await systemClock.sleep(Math.min(1000 * failures, 10_000), stop.signal);
     if (stop.signal.aborted) return 0;
   }
 }
