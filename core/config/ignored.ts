@@ -58,11 +58,14 @@ export function requestsFeature(key: Key, value: Value, config: Config): boolean
 
 const MAX_NAMES = 5;
 
-/** Names only the first few keys, because a configuration printed by Loki may set hundreds. */
+/** Names only the first few, because a configuration may have hundreds of keys or tenants. */
+export function listFirstNames(names: readonly string[]): string {
+  const omittedCount = names.length - MAX_NAMES;
+  return `${names.slice(0, MAX_NAMES).join(", ")}${omittedCount > 0 ? ` and ${omittedCount} more` : ""}`;
+}
+
 function formatNoEffectWarning(paths: readonly string[], reason: string): string {
-  const omittedCount = paths.length - MAX_NAMES;
-  const names = `${paths.slice(0, MAX_NAMES).join(", ")}${omittedCount > 0 ? ` and ${omittedCount} more` : ""}`;
-  return `${names} ${paths.length === 1 ? "has" : "have"} no effect: ${reason}`;
+  return `${listFirstNames(paths)} ${paths.length === 1 ? "has" : "have"} no effect: ${reason}`;
 }
 
 /**

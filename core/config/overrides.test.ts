@@ -54,16 +54,19 @@ test("readOverrides() warns about ignored settings", () => {
 });
 
 test("readOverrides() reads the push logging options", () => {
-  const { pushLogging, defaultPushLogging } = read(
-    "configs: {a: {log_push_request: yes}}\ndefault: {log_stream_creation: true}",
-  );
-  assert.deepEqual(pushLogging.get("a"), {
-    logStreamCreation: false,
-    logPushRequest: true,
-    logPushRequestStreams: false,
-    limitedLogPushErrors: true,
-  });
-  assert.equal(defaultPushLogging.logStreamCreation, true);
+  const warning = (owner: string) => [
+    `push logging (${owner}) has no effect: lokits does not log pushes`,
+  ];
+  for (const key of ["log_stream_creation", "log_push_request", "log_push_request_streams"]) {
+    const tenantOn = `configs: {a: {${key}: yes}}`;
+    const defaultOn = `default: {${key}: true}`;
+    assert.deepEqual(read(tenantOn).warnings, warning("a"));
+    assert.deepEqual(read(defaultOn, "").warnings, warning("default"));
+    assert.deepEqual(read(`${tenantOn}\n${defaultOn}`).warnings, warning("a"));
+    assert.deepEqual(read(tenantOn, `configs: {a: {${key}: no}}`).warnings, []);
+    assert.deepEqual(read(defaultOn, "default: {}").warnings, []);
+  }
+  assert.deepEqual(read("configs: {a: {limited_log_push_errors: true}}").warnings, []);
 });
 
 test("readOverrides() takes an empty file, and skips a tenant without overrides with a warning", () => {

@@ -8,16 +8,12 @@ import type { SourcePosition } from "../model/source-position.ts";
 import { Config } from "./config.ts";
 import { ConfigError } from "./config-error.ts";
 import { type Problem, readBlock, toFreeFormValue } from "./file.ts";
-import { ignoredAndDeprecatedWarnings } from "./ignored.ts";
+import { ignoredAndDeprecatedWarnings, listFirstNames } from "./ignored.ts";
 import { buildKeyTree, KEYS, TREE } from "./keys.ts";
-import {
-  DEFAULT_PUSH_LOG_OPTIONS,
-  type Overrides,
-  type PushLogOptions,
-} from "./override-values.ts";
+import type { Overrides } from "./override-values.ts";
 import { unsupportedProblems } from "./unsupported.ts";
 import { limitsProblems } from "./validate-limits.ts";
-import type { Item, Layer } from "./value.ts";
+import type { Layer } from "./value.ts";
 import { findDuplicateKeys, readYaml, type YamlNode } from "./yaml.ts";
 
 const LIMITS_BLOCK = TREE.children.get("limits_config");
@@ -45,16 +41,11 @@ export function readOverrides(
   files: readonly { name: string; text: string }[],
   { isReadOnly = false } = {},
 ): Overrides {
-  const merged = {
-    limits: new Map<string, Layer>(),
-    pushLogging: new Map<string, PushLogOptions>(),
-  };
+  const merged: Merged = { limits: new Map(), logsPushes: new Map(), logsPushesByDefault: false };
   const warnings: string[] = [];
-  let defaultPushLogging = DEFAULT_PUSH_LOG_OPTIONS;
   for (const { name, text } of files) {
     const parser = new OverridesParser(merged, warnings, isReadOnly);
     parser.parseFile(text);
-    defaultPushLogging = parser.defaultPushLogging ?? defaultPushLogging;
     if (parser.problems.length === 0) continue;
     const problems = parser.problems.map(({ line, column, text }) => {
       return { line, column, text: `line ${line}: ${text}` };
@@ -63,15 +54,12 @@ export function readOverrides(
     throw new ConfigError("values", `${name}: yaml: unmarshal errors:\n${list}`, problems);
   }
   warnings.push(...ignoredKeyWarnings(merged.limits));
-  const loggingTenants = [...merged.pushLogging].filter(([, item]) => enablesLogging(item));
-  if (loggingTenants.length > 0 || enablesLogging(defaultPushLogging)) {
-    const owners =
-      loggingTenants.length === 0
-        ? "default"
-        : formatTenants(loggingTenants.map(([tenant]) => tenant));
+  const loggingTenants = [...merged.logsPushes].flatMap(([tenant, isOn]) => (isOn ? [tenant] : []));
+  if (loggingTenants.length > 0 || merged.logsPushesByDefault) {
+    const owners = loggingTenants.length === 0 ? "default" : listFirstNames(loggingTenants);
     warnings.push(`push logging (${owners}) has no effect: lokits does not log pushes`);
   }
-  return { ...merged, defaultPushLogging, warnings };
+  return { limits: merged.limits, warnings };
 }
 
 /**
@@ -89,35 +77,24 @@ function ignoredKeyWarnings(limits: ReadonlyMap<string, Layer>): string[] {
   }
   return Array.from(
     tenantsByWarning,
-    ([warning, tenants]) => `overrides of ${formatTenants(tenants)}: ${warning}`,
+    ([warning, tenants]) => `overrides of ${listFirstNames(tenants)}: ${warning}`,
   );
 }
 
-const MAX_NAMES = 5;
-
-function formatTenants(tenants: readonly string[]): string {
-  const omittedCount = tenants.length - MAX_NAMES;
-  return (
-    tenants.slice(0, MAX_NAMES).join(", ") + (omittedCount > 0 ? ` and ${omittedCount} more` : "")
-  );
-}
-
-function enablesLogging(item: PushLogOptions): boolean {
-  return item.logStreamCreation || item.logPushRequest || item.logPushRequestStreams;
+interface Merged {
+  readonly limits: Map<string, Layer>;
+  /** Whether a tenant asks for its pushes to be logged, which only causes a warning. */
+  readonly logsPushes: Map<string, boolean>;
+  logsPushesByDefault: boolean;
 }
 
 class OverridesParser {
   readonly problems: Problem[] = [];
-  defaultPushLogging: PushLogOptions | undefined;
-  readonly #merged: { limits: Map<string, Layer>; pushLogging: Map<string, PushLogOptions> };
+  readonly #merged: Merged;
   readonly #warnings: string[];
   readonly #isReadOnly: boolean;
 
-  constructor(
-    merged: { limits: Map<string, Layer>; pushLogging: Map<string, PushLogOptions> },
-    warnings: string[],
-    isReadOnly: boolean,
-  ) {
+  constructor(merged: Merged, warnings: string[], isReadOnly: boolean) {
     this.#isReadOnly = isReadOnly;
     this.#merged = merged;
     this.#warnings = warnings;
@@ -131,9 +108,10 @@ class OverridesParser {
       if (name === "overrides") this.#parseOverrides(node);
       else if (name === "configs") {
         for (const [tenant, item] of this.#entries(node)) {
-          this.#merged.pushLogging.set(tenant, this.#parsePushLogOptions(item));
+          this.#merged.logsPushes.set(tenant, this.#parsePushLogOptions(item));
         }
-      } else if (name === "default") this.defaultPushLogging = this.#parsePushLogOptions(node);
+      } else if (name === "default")
+        this.#merged.logsPushesByDefault = this.#parsePushLogOptions(node);
       // This block migrates a ring between stores. It is accepted and ignored.
       else if (name === "multi_kv_config") {
         toFreeFormValue(node);
@@ -170,16 +148,11 @@ class OverridesParser {
     }
   }
 
-  #parsePushLogOptions(node: YamlNode): PushLogOptions {
+  /** Validates push logging options, and returns whether they turn any logging on. */
+  #parsePushLogOptions(node: YamlNode): boolean {
     const { layer, problems } = readBlock(node, PUSH_LOG_BLOCK);
     this.problems.push(...problems);
-    const item: Item = Object.fromEntries(layer);
-    return {
-      logStreamCreation: item["log_stream_creation"] === true,
-      logPushRequest: item["log_push_request"] === true,
-      logPushRequestStreams: item["log_push_request_streams"] === true,
-      limitedLogPushErrors: item["limited_log_push_errors"] !== false,
-    };
+    return [...layer].some(([key, value]) => key.startsWith("log_") && value === true);
   }
 
   /**
