@@ -16,9 +16,9 @@ export class ConfigError extends BadRequest {
   readonly kind: ConfigErrorKind;
   readonly problems: readonly ConfigProblem[];
 
-  constructor(kind: ConfigErrorKind, message: string, problems: readonly ConfigProblem[]) {
+  constructor(kind: ConfigErrorKind, message: string, problems?: readonly ConfigProblem[]) {
     super(message);
     this.kind = kind;
-    this.problems = problems;
+    this.problems = problems ?? [{ text: message }];
   }
 }

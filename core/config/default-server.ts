@@ -124,5 +124,5 @@ export function configuredStore(config: Config): DefaultStore | undefined {
   if (!isAmbiguous) return stores[0];
   const text =
     "invalid schema config: must specify at least one schema configuration to use several stores, named_stores or use_thanos_objstore";
-  throw new ConfigError("values", text, [{ text }]);
+  throw new ConfigError("values", text);
 }

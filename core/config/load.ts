@@ -115,17 +115,17 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
   const isDefaultServer = !file.layer.has(PERIODS_KEY) && !/^schema_config\s*:/m.test(text ?? "");
   if (!isDefaultServer && processFlags.store !== undefined) {
     const message = `--store cannot be combined with ${fileName}: its schema_config chooses the store`;
-    throw new ConfigError("flag", message, [{ text: message }]);
+    throw new ConfigError("flag", message);
   }
   const isReadOnly = isOn(processFlags["read-only"]);
   if (isReadOnly && processFlags.retention !== undefined) {
     const message = "--retention cannot be combined with --read-only, which deletes nothing";
-    throw new ConfigError("flag", message, [{ text: message }]);
+    throw new ConfigError("flag", message);
   }
   const explicitLayers = [...overrideLayers, file.layer];
   if (isReadOnly && new Config(explicitLayers).list("collect.sources").length > 0) {
     const message = "--collect cannot be combined with --read-only, which stores nothing";
-    throw new ConfigError("flag", message, [{ text: message }]);
+    throw new ConfigError("flag", message);
   }
   // Only a file or `--store` can switch the built-in configuration to an object store. A stray
   // flag or variable of a provider must not hide the data on the local disk.
@@ -334,7 +334,7 @@ async function readFirstExistingFile(
     if (text !== undefined) return { name: fileName, text };
   }
   const message = `failed parsing config: ${list} does not exist, set config.file for custom config path`;
-  throw new ConfigError("file", message, [{ text: message }]);
+  throw new ConfigError("file", message);
 }
 
 function undefinedWhenAbsent(fileName: string, error: unknown): undefined {

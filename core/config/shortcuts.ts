@@ -43,7 +43,7 @@ export function withShortcuts(
     } catch (error) {
       // The message omits the value, because a bucket URL may contain credentials.
       const message = `invalid value for --${name}: ${(error as Error).message}`;
-      throw new ConfigError("flag", message, [{ text: message }]);
+      throw new ConfigError("flag", message);
     }
   }
   return result;

@@ -26,7 +26,7 @@ export async function checkRuler(config: Config, { isVerifying = false } = {}): 
     if (!setsAny(RECEIVER_KEYS)) return [];
     const text =
       "the ruler is not started: ruler.storage has neither a local directory nor an s3, gcs or azure bucket";
-    if (isVerifying && includesRuler(config)) throw new ConfigError("values", text, [{ text }]);
+    if (isVerifying && includesRuler(config)) throw new ConfigError("values", text);
     return [text];
   }
   // Import the ruler's code only if there is a setting to validate.
@@ -50,7 +50,7 @@ export async function checkRuler(config: Config, { isVerifying = false } = {}): 
       );
       if (key === undefined) continue;
       const text = `ruler.remote_write.clients.${name}.${key} TLS13 is not supported: enforce it on the server`;
-      throw new ConfigError("values", text, [{ text }]);
+      throw new ConfigError("values", text);
     }
     return writeTargets.flatMap(({ name, endpoint }) =>
       keysWithoutEffect(endpoint.http).map(
@@ -60,7 +60,7 @@ export async function checkRuler(config: Config, { isVerifying = false } = {}): 
   } catch (error) {
     if (!(error instanceof BadRequest)) throw error;
     const text = `invalid ruler config: ${error.message}`;
-    throw new ConfigError("values", text, [{ text }]);
+    throw new ConfigError("values", text);
   }
 }
 
