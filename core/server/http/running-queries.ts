@@ -6,11 +6,11 @@ import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { HIDDEN_QUERY, lacksAdmin } from "./auth-middleware.ts";
 import type { QueryInfo } from "./query-log.ts";
-import { JSON_TYPE, jsonResponse } from "./responses.ts";
 import { type Route, type RouteCall, route } from "./route.ts";
 import { jsonResponseDoc, parameter, READ_GROUP, textResponseDoc } from "./route-docs.ts";
 import type { HttpSettings } from "./services.ts";
 import { resolveTenants, TENANT_HEADER } from "./tenant.ts";
+import { resultResponse } from "./warnings.ts";
 
 interface RunningQuery {
   readonly id: string;
@@ -97,10 +97,7 @@ export function runningQueryRoutes(
         tags: http.headers.get("x-query-tags") ?? "",
       };
     });
-    return jsonResponse(
-      `${JSON.stringify({ status: "success", data })}\n`,
-      JSON_TYPE.upperCaseCharset,
-    );
+    return resultResponse(JSON.stringify({ status: "success", data }));
   }
 
   function cancel(call: RouteCall): Response {

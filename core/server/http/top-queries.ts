@@ -5,10 +5,10 @@ import type { QueryCost } from "../../ports/analysis.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { getCredential, HIDDEN_QUERY, lacksAdmin } from "./auth-middleware.ts";
 import type { QueryInfo } from "./query-log.ts";
-import { JSON_TYPE, jsonResponse } from "./responses.ts";
 import { type Route, type RouteCall, route } from "./route.ts";
 import { jsonResponseDoc, READ_GROUP } from "./route-docs.ts";
 import { resolveTenants, TENANT_HEADER, type TenantSettings } from "./tenant.ts";
+import { resultResponse } from "./warnings.ts";
 
 /** Totals are kept for the current period and the one before it. */
 const PERIOD_MS = 12 * 3_600_000;
@@ -111,10 +111,7 @@ export function topQueriesRoute(queries: TopQueries, settings: TenantSettings): 
     const data = queries
       .list(tenants, request.headers.get(POLICY_HEADER), isAdmin)
       .map((cost) => (isAdmin ? cost : { ...cost, actor: undefined }));
-    return jsonResponse(
-      `${JSON.stringify({ status: "success", data })}\n`,
-      JSON_TYPE.upperCaseCharset,
-    );
+    return resultResponse(JSON.stringify({ status: "success", data }));
   }
 
   return route(["GET"], "/loki/api/v1/top_queries", list, {

@@ -20,7 +20,7 @@ import {
 import type { Meter } from "../../ports/meter.ts";
 import { LOKITS_FRONTEND_HEADER } from "../../query/frontend/querier-api.ts";
 import type { Form } from "./form.ts";
-import type { Headers } from "./responses.ts";
+import { type Headers, JSON_TYPE, jsonResponse } from "./responses.ts";
 
 export const WARNINGS_HEADER = "X-Lokits-Warnings";
 
@@ -43,6 +43,11 @@ export function warningHeaders(warnings: readonly string[]): Headers {
     value = next;
   }
   return { [WARNINGS_HEADER]: value };
+}
+
+/** Builds a read route's response from encoded JSON, with the warnings in a header. */
+export function resultResponse(json: string, warnings: readonly string[] = []): Response {
+  return jsonResponse(`${json}\n`, JSON_TYPE.upperCaseCharset, 200, warningHeaders(warnings));
 }
 
 /** Returns `"warnings":["…"]`, or "" if there are none. */

@@ -1,13 +1,10 @@
-/** The routes that analyze all lines of a log query. They are lokits extensions. */
-import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { AnalysisKind, AnalyzedRange } from "../../ports/analysis.ts";
 import type { Form } from "../http/form.ts";
-import { parseBounds, parseTime, withParameterName } from "../http/params.ts";
+import { parseTime, withParameterName } from "../http/params.ts";
 import type { QueryTracker } from "../http/query-tracker.ts";
-import { parseReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
-import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
-import { type Handler, type Route, route } from "../http/route.ts";
+import type { ReadRouteDeps } from "../http/read-request.ts";
+import { type Route, route } from "../http/route.ts";
 import {
   BOUNDS,
   jsonResponseDoc,
@@ -17,33 +14,14 @@ import {
   READ_GROUP,
   STRICT,
 } from "../http/route-docs.ts";
-import { warningHeaders } from "../http/warnings.ts";
-import { RANGE_DEFAULTS } from "./count-routes.ts";
+import { createWholeRangeHandler } from "./count-routes.ts";
 
 export function analysisRoutes(deps: ReadRouteDeps, tracker: Pick<QueryTracker, "run">): Route[] {
-  function createHandler(parseKind: (form: Form) => AnalysisKind): Handler {
-    return async (call) => {
-      const { form, now, tenants, service, executeWithWarnings } = await parseReadRequest(
-        deps,
-        call,
-      );
-      const lines = { query: form.get("query"), ...parseBounds(form, now) };
+  const createHandler = (parseKind: (form: Form) => AnalysisKind) =>
+    createWholeRangeHandler(deps, tracker, ({ form, tenants, service }, lines) => {
       const request = { ...lines, ...parseKind(form) };
-      const info = { http: call.request, tenants, request: { ...RANGE_DEFAULTS, ...lines } };
-      const { result, warnings } = await tracker.run({ ...info, kind: "metric" }, (cancelled) =>
-        executeWithWarnings((warn, signal) =>
-          service.analyze(tenants, request, { warn, signal: deriveSignal(signal, cancelled) }),
-        ),
-      );
-      const body = { status: "success", data: result, ...(warnings.length > 0 && { warnings }) };
-      return jsonResponse(
-        `${JSON.stringify(body)}\n`,
-        JSON_TYPE.upperCaseCharset,
-        200,
-        warningHeaders(warnings),
-      );
-    };
-  }
+      return (warn, signal) => service.analyze(tenants, request, { warn, signal });
+    });
 
   const outliers = createHandler((form) => ({ kind: "outliers", baseline: parseBaseline(form) }));
 

@@ -7,13 +7,13 @@ import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { CountKind } from "../../ports/counts.ts";
+import type { Warn } from "../../ports/query-service.ts";
 import { runCount } from "../../query/engine/counts.ts";
 import { mergeTenantLimits } from "../../query/engine/multi-tenant.ts";
 import { MAX_COUNTED_FIELDS } from "../../query/engine/operators/tallies.ts";
 import { parseBounds, parseLimit, parseLinesRequest } from "../http/params.ts";
 import type { QueryTracker } from "../http/query-tracker.ts";
 import { parseReadRequest, type ReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
-import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
 import { type Handler, type Route, route } from "../http/route.ts";
 import {
   BOUNDS,
@@ -25,14 +25,14 @@ import {
   STEP,
   STRICT,
 } from "../http/route-docs.ts";
-import { warningHeaders } from "../http/warnings.ts";
+import { resultResponse } from "../http/warnings.ts";
 
 const MAX_TOP_VALUES = 10_000;
 /**
  * The query log and the list of running queries expect a range query, so these values fill in the
  * fields that a count request lacks.
  */
-export const RANGE_DEFAULTS = {
+const RANGE_DEFAULTS = {
   kind: "range",
   stepMs: 0,
   interval: 0n,
@@ -40,38 +40,46 @@ export const RANGE_DEFAULTS = {
   direction: "forward",
 } as const;
 
+/** The lines that a request asks about. */
+type Lines = { readonly query: string } & ReturnType<typeof parseBounds>;
+
+/** Creates the handler of a route that computes one result from all lines of a log query. */
+export function createWholeRangeHandler(
+  deps: ReadRouteDeps,
+  tracker: Pick<QueryTracker, "run">,
+  prepare: (
+    read: ReadRequest,
+    lines: Lines,
+  ) => (warn: Warn, signal: AbortSignal) => Promise<unknown>,
+): Handler {
+  return async (call) => {
+    const readRequest = await parseReadRequest(deps, call);
+    const { form, now, tenants } = readRequest;
+    const lines = { query: form.get("query"), ...parseBounds(form, now) };
+    const run = prepare(readRequest, lines);
+    const info = { http: call.request, tenants, request: { ...RANGE_DEFAULTS, ...lines } };
+    const { result, warnings } = await tracker.run({ ...info, kind: "metric" }, (cancelled) =>
+      readRequest.executeWithWarnings((warn, signal) => run(warn, deriveSignal(signal, cancelled))),
+    );
+    const body = { status: "success", data: result, ...(warnings.length > 0 && { warnings }) };
+    return resultResponse(JSON.stringify(body), warnings);
+  };
+}
+
 export function countRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[] {
-  function createHandler(parseCountParams: (readRequest: ReadRequest) => CountKind): Handler {
-    return async (call) => {
-      const readRequest = await parseReadRequest(deps, call);
-      const { form, now, tenants } = readRequest;
+  const createHandler = (parseCountParams: (readRequest: ReadRequest) => CountKind) =>
+    createWholeRangeHandler(deps, tracker, (readRequest, lines) => (warn, signal) => {
+      const { service, tenants, now } = readRequest;
       const limits = mergeTenantLimits(
         tenants.map((tenant) => deps.services.limits.forTenant(tenant)),
       );
-      const request = { query: form.get("query"), ...parseBounds(form, now) };
-      const info = { http: call.request, tenants, request: { ...RANGE_DEFAULTS, ...request } };
-      const { result, warnings } = await tracker.run({ ...info, kind: "metric" }, (cancelled) =>
-        readRequest.executeWithWarnings((warn, signal) => {
-          const countRequest = { ...request, ...parseCountParams(readRequest) };
-          const context = { service: readRequest.service, tenants, limits, now, warn };
-          return deps.services.responseMemory.createReservation().use((memory) =>
-            runCount(countRequest, {
-              ...context,
-              memory,
-              signal: deriveSignal(signal, cancelled),
-            }),
-          );
-        }),
-      );
-      const body = { status: "success", data: result, ...(warnings.length > 0 && { warnings }) };
-      return jsonResponse(
-        `${JSON.stringify(body)}\n`,
-        JSON_TYPE.upperCaseCharset,
-        200,
-        warningHeaders(warnings),
-      );
-    };
-  }
+      const request = { ...lines, ...parseCountParams(readRequest) };
+      return deps.services.responseMemory
+        .createReservation()
+        .use((memory) =>
+          runCount(request, { service, tenants, limits, now, warn, memory, signal }),
+        );
+    });
 
   const lineCounts = createHandler(({ form, now }) => {
     const by = form.get("by");

@@ -14,7 +14,6 @@ import { newRequest } from "../../storage/deletes/request.ts";
 import { setAuditDetails } from "../http/audit-log.ts";
 import { getCredential, HIDDEN_QUERY, lacksAdmin } from "../http/auth-middleware.ts";
 import { parseRequestUrl } from "../http/request-url.ts";
-import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
 import {
   type ParameterDoc,
   type Route,
@@ -25,6 +24,7 @@ import {
 import { DELETE_GROUP, jsonResponseDoc, parameter, textResponseDoc } from "../http/route-docs.ts";
 import type { HttpSettings, Services } from "../http/services.ts";
 import { resolveTenant, TENANT_HEADER } from "../http/tenant.ts";
+import { resultResponse } from "../http/warnings.ts";
 
 const PARAMETERS: readonly ParameterDoc[] = [
   parameter("query", "What is deleted: a selector and line filters. For POST and PUT."),
@@ -157,7 +157,7 @@ export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
     const stored = await (forQueries ? deps.listActive(tenant) : requests.list(tenant));
     const parts = hidesQueries ? stored.map((part) => ({ ...part, query: HIDDEN_QUERY })) : stored;
     const items = groupByRequest(parts).map((group) => formatRequest(group, deps.cancelPeriodMs));
-    return jsonResponse(`[${items.join(",")}]\n`, JSON_TYPE.upperCaseCharset);
+    return resultResponse(`[${items.join(",")}]`);
   }
 
   async function cancel(call: RouteCall): Promise<Response> {
@@ -193,10 +193,7 @@ export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
 
   async function handleCacheGeneration(call: RouteCall): Promise<Response> {
     const { tenant } = authorize(call);
-    return jsonResponse(
-      `${quoteJson(await requests.generation(tenant))}\n`,
-      JSON_TYPE.upperCaseCharset,
-    );
+    return resultResponse(quoteJson(await requests.generation(tenant)));
   }
 
   return [

@@ -19,7 +19,6 @@ import type { Form } from "../http/form.ts";
 import { jsonListResponse } from "../http/list-response.ts";
 import { parseBounds, parseLimit, parseStep } from "../http/params.ts";
 import { parseReadRequest, type ReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
-import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
 import { type Route, type RouteCall, route } from "../http/route.ts";
 import {
   BOUNDS,
@@ -31,7 +30,7 @@ import {
   QUERY,
   QUERY_ERROR_DOCS,
 } from "../http/route-docs.ts";
-import { warningHeaders } from "../http/warnings.ts";
+import { resultResponse } from "../http/warnings.ts";
 import { withStrictCheck } from "./query-routes.ts";
 
 const LINE_LIMIT = parameter("line_limit", "Number of most recent lines to sample.", {
@@ -61,7 +60,7 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
       ([name, count]) => `{"label":${quoteJson(name)},"cardinality":${count}}`,
     );
     const list = items.join(",");
-    return listResponse(items.length === 0 ? "{}" : `{"detectedLabels":[${list}]}`, warnings);
+    return resultResponse(items.length === 0 ? "{}" : `{"detectedLabels":[${list}]}`, warnings);
   }
 
   /** Detects fields in the newest `line_limit` lines of the query. */
@@ -97,7 +96,7 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
     const { fields, warnings } = await detectFields(readRequest, limit);
     const items = [...fields.values()].sort((a, b) => compareText(a.label, b.label));
     const list = items.map(encodeField).join(",");
-    return listResponse(
+    return resultResponse(
       fields.size === 0 ? "{}" : `{"fields":[${list}],"limit":${limit}}`,
       warnings,
     );
@@ -110,7 +109,7 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
     const { fields, warnings } = await detectFields(readRequest, 1, name);
     const normalized = Array.from(fields.get(name)?.values ?? [], normalizeFieldValue);
     const distinctValues = [...new Set(normalized)].sort(compareText);
-    if (distinctValues.length === 0) return listResponse("{}", warnings);
+    if (distinctValues.length === 0) return resultResponse("{}", warnings);
     const items = distinctValues.slice(0, limit);
     const body = { prefix: '{"values":', items, suffix: `,"limit":${limit}}`, warnings };
     return jsonListResponse(body, call.request, services.responseMemory);
@@ -159,11 +158,6 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
 interface Detected {
   readonly fields: ReadonlyMap<string, DetectedField>;
   readonly warnings: readonly string[];
-}
-
-/** Builds a response from encoded JSON, with the warnings in a header. */
-function listResponse(json: string, warnings: readonly string[]): Response {
-  return jsonResponse(`${json}\n`, JSON_TYPE.upperCaseCharset, 200, warningHeaders(warnings));
 }
 
 /**

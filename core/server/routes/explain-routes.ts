@@ -10,7 +10,6 @@ import type { Form } from "../http/form.ts";
 import { getLabelPolicy } from "../http/label-policy.ts";
 import { parseInstantRequest, parseRangeRequest } from "../http/params.ts";
 import { parseReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
-import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
 import { type Route, type RouteCall, route } from "../http/route.ts";
 import {
   parameter,
@@ -20,6 +19,7 @@ import {
   TIME,
   textResponseDoc,
 } from "../http/route-docs.ts";
+import { resultResponse } from "../http/warnings.ts";
 
 const ANALYZE = parameter(
   "analyze",
@@ -52,7 +52,7 @@ export function explainRoutes(deps: ReadRouteDeps): Route[] {
       form.get("policy") === "true" ? withPolicy(explanation, call.request) : explanation;
     if (!wantsJson(call.request, form)) return textResponse(200, `${text}\n`);
     const body = JSON.stringify({ status: "success", data: { text, ...json } });
-    return jsonResponse(`${body}\n`, JSON_TYPE.upperCaseCharset);
+    return resultResponse(body);
   }
 
   return [

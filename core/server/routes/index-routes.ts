@@ -9,7 +9,6 @@ import { NS_PER_MS } from "../../model/time.ts";
 import type { DigestWindows, QueryOutput, VolumeRequest } from "../../ports/query-service.ts";
 import { parseBounds, parseStep, parseVolumeLimit } from "../http/params.ts";
 import { parseReadRequest, type ReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
-import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
 import { type ParameterDoc, type Route, type RouteCall, route } from "../http/route.ts";
 import {
   BOUNDS,
@@ -21,7 +20,7 @@ import {
   STRICT,
   textResponseDoc,
 } from "../http/route-docs.ts";
-import { warningHeaders } from "../http/warnings.ts";
+import { resultResponse } from "../http/warnings.ts";
 import { createQueryResponse, withStrictCheck } from "./query-routes.ts";
 
 const VOLUME_PARAMETERS: readonly ParameterDoc[] = [
@@ -52,11 +51,9 @@ export function indexRoutes(deps: ReadRouteDeps): Route[] {
     );
     const { streams, chunks, bytes, entries, digests } = result;
     const body = { streams, chunks, bytes, entries, digests };
-    return jsonResponse(
-      `${JSON.stringify(warnings.length === 0 ? body : { ...body, warnings })}\n`,
-      JSON_TYPE.upperCaseCharset,
-      200,
-      warningHeaders(warnings),
+    return resultResponse(
+      JSON.stringify(warnings.length === 0 ? body : { ...body, warnings }),
+      warnings,
     );
   }
 

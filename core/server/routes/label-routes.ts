@@ -14,7 +14,6 @@ import {
   type ReadRouteDeps,
   type WithWarnings,
 } from "../http/read-request.ts";
-import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
 import { type Route, type RouteCall, route } from "../http/route.ts";
 import {
   BOUNDS,
@@ -26,7 +25,7 @@ import {
   parameter,
   STRICT,
 } from "../http/route-docs.ts";
-import { warningHeaders, warningsMember } from "../http/warnings.ts";
+import { resultResponse, warningsMember } from "../http/warnings.ts";
 
 const MATCH = parameter("match[]", "Stream selectors; `match` is an alias.", {
   type: "list",
@@ -89,12 +88,12 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
   /** As in Loki, an empty list has no `data` member. */
   function listResponse(call: RouteCall, { result: items, warnings }: LabelList): Response {
     const suffix = `${trailingWarnings(warnings)}}`;
-    if (items.length === 0) return emptyResponse(`{"status":"success"${suffix}`, warnings);
+    if (items.length === 0) return resultResponse(`{"status":"success"${suffix}`, warnings);
     return jsonListResponse({ prefix: DATA_PREFIX, items, suffix, warnings }, call.request, memory);
   }
 
   function legacyResponse(call: RouteCall, { result: items, warnings }: LabelList): Response {
-    if (items.length === 0) return emptyResponse("{}", warnings);
+    if (items.length === 0) return resultResponse("{}", warnings);
     const body = { prefix: '{"values":', items, suffix: "}", warnings };
     return jsonListResponse(body, call.request, memory);
   }
@@ -163,10 +162,6 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
       deprecated: "use /loki/api/v1/series",
     }),
   ];
-}
-
-function emptyResponse(json: string, warnings: readonly string[]): Response {
-  return jsonResponse(`${json}\n`, JSON_TYPE.upperCaseCharset, 200, warningHeaders(warnings));
 }
 
 function trailingWarnings(warnings: readonly string[]): string {

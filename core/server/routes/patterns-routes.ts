@@ -8,7 +8,6 @@ import type { PatternRequest, PatternSeries, PatternSource } from "../../ports/p
 import { getLabelPolicy } from "../http/label-policy.ts";
 import { parseStep, parseUnorderedBounds } from "../http/params.ts";
 import { parseReadRequest, type ReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
-import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
 import { type Route, type RouteCall, route } from "../http/route.ts";
 import {
   BOUNDS,
@@ -18,7 +17,7 @@ import {
   STEP,
   textResponseDoc,
 } from "../http/route-docs.ts";
-import { warningHeaders } from "../http/warnings.ts";
+import { resultResponse } from "../http/warnings.ts";
 
 /** Without a source, pattern detection is disabled and the route responds 404. */
 export function patternsRoutes(deps: ReadRouteDeps, source: PatternSource | undefined): Route[] {
@@ -34,8 +33,7 @@ export function patternsRoutes(deps: ReadRouteDeps, source: PatternSource | unde
     });
     const data = result.map(encodeSeries).join(",");
     const warningsJson = warnings.length > 0 ? `,"warnings":${JSON.stringify(warnings)}` : "";
-    const body = `{"status":"success","data":[${data}]${warningsJson}}\n`;
-    return jsonResponse(body, JSON_TYPE.upperCaseCharset, 200, warningHeaders(warnings));
+    return resultResponse(`{"status":"success","data":[${data}]${warningsJson}}`, warnings);
   }
 
   return [

@@ -15,11 +15,11 @@ import type { RetentionForecast } from "../../storage/compactor/retention-foreca
 import { administersAll } from "../auth/grants.ts";
 import { getCredential } from "../http/auth-middleware.ts";
 import { parseRequestUrl } from "../http/request-url.ts";
-import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
 import { type Route, type RouteCall, route } from "../http/route.ts";
 import { DELETE_GROUP, jsonResponseDoc, parameter, textResponseDoc } from "../http/route-docs.ts";
 import type { HttpSettings } from "../http/services.ts";
 import { resolveTenant, TENANT_HEADER } from "../http/tenant.ts";
+import { resultResponse } from "../http/warnings.ts";
 
 export interface RetentionRouteDeps {
   readonly forecast: RetentionForecast;
@@ -64,7 +64,7 @@ export function retentionRoutes({
       }),
       ...(params.get("sizes") === "true" && { sizes: await sizes(tenant, call) }),
     };
-    return jsonResponse(`${JSON.stringify(body)}\n`, JSON_TYPE.upperCaseCharset);
+    return resultResponse(JSON.stringify(body));
   }
 
   /** The total size reveals other tenants' usage, so it needs admin rights on all tenants. */

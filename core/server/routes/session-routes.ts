@@ -17,6 +17,7 @@ import { type Route, type RouteCall, route } from "../http/route.ts";
 import { jsonResponseDoc, METADATA_GROUP, STATUS_GROUP } from "../http/route-docs.ts";
 import type { Feature, HttpSettings, Services } from "../http/services.ts";
 import { type ListTenants, resolveTenant, resolveTenants, TENANT_HEADER } from "../http/tenant.ts";
+import { resultResponse } from "../http/warnings.ts";
 
 /** Without authentication, every client has all permissions. */
 const ALL_GRANTS = createGrants({ read: ["*"], write: ["*"], admin: ["*"] });
@@ -111,10 +112,7 @@ export function tenantsRoute(listTenants: ListTenants, settings: HttpSettings): 
   async function tenants({ request, signal }: RouteCall): Promise<Response> {
     const tenant = resolveTenant(request.headers.get(TENANT_HEADER), settings);
     const data = tenant === EVERY_TENANT ? await listTenants(signal) : [tenant];
-    return jsonResponse(
-      `${JSON.stringify({ status: "success", data })}\n`,
-      JSON_TYPE.upperCaseCharset,
-    );
+    return resultResponse(JSON.stringify({ status: "success", data }));
   }
 
   return route(["GET"], "/lokits/api/v1/tenants", tenants, {

@@ -10,10 +10,9 @@ import { BadRequest } from "../../model/errors.ts";
 import type { IndexStats } from "../../ports/query-service.ts";
 import { parseBounds } from "../http/params.ts";
 import { parseReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
-import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
 import { type Route, type RouteCall, route } from "../http/route.ts";
 import { BOUNDS, jsonResponseDoc, METADATA_GROUP, parameter, QUERY } from "../http/route-docs.ts";
-import { warningHeaders } from "../http/warnings.ts";
+import { resultResponse } from "../http/warnings.ts";
 
 const TARGET_BYTES_PARAMETER = parameter(
   "targetBytesPerShard",
@@ -41,8 +40,7 @@ export function shardsRoutes(deps: ReadRouteDeps): Route[] {
       readRequest.service.indexStats(tenants, { ...request, warn }, signal),
     );
     const list = splitIntoShards(result, target).map(encodeShard);
-    const text = `{"shards":[${list.join(",")}]}\n`;
-    return jsonResponse(text, JSON_TYPE.upperCaseCharset, 200, warningHeaders(warnings));
+    return resultResponse(`{"shards":[${list.join(",")}]}`, warnings);
   }
 
   return [
