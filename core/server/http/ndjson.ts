@@ -21,25 +21,32 @@ export interface LinesOptions {
   readonly onCancel: () => void;
 }
 
+interface NdjsonOptions<T> {
+  /** Encodes an item, with its newline. */
+  readonly encode: (item: T) => string;
+  /** These two are called after the last batch. */
+  readonly getWarnings: () => readonly string[];
+  readonly getCursor?: () => string | undefined;
+  readonly onCancel: () => void;
+}
+
 /**
- * Streams a query's lines to the client. Waits for the first batch before it responds, so that an
- * early failure gets a normal error status.
+ * Streams batches only as fast as the client reads them. Waits for the first batch before it
+ * responds, so that an early failure gets a normal error status.
  */
-export async function linesResponse(result: LinesOutput, options: LinesOptions): Promise<Response> {
-  const batches = result.batches[Symbol.asyncIterator]();
-  let first: IteratorResult<readonly LineEntry[]>;
+export async function ndjsonResponse<T>(
+  source: AsyncIterable<readonly T[]>,
+  options: NdjsonOptions<T>,
+): Promise<Response> {
+  const batches = source[Symbol.asyncIterator]();
+  let first: IteratorResult<readonly T[]>;
   try {
     first = await batches.next();
   } catch (error) {
     await batches.return?.();
     throw new DownstreamError(error);
   }
-  const text = encodeBatches(resumeBatches(first, batches), result, options);
-  return ndjsonResponse(text, options.onCancel);
-}
-
-/** Creates a response that pulls text only as fast as the client reads it. */
-export function ndjsonResponse(text: AsyncGenerator<string>, onCancel: () => void): Response {
+  const text = encodeBatches(first, batches, options);
   const encoder = new TextEncoder();
   const body = new ReadableStream<Uint8Array>(
     {
@@ -49,7 +56,7 @@ export function ndjsonResponse(text: AsyncGenerator<string>, onCancel: () => voi
         else controller.enqueue(encoder.encode(next.value));
       },
       async cancel() {
-        onCancel();
+        options.onCancel();
         await text.return(undefined);
       },
     },
@@ -58,24 +65,33 @@ export function ndjsonResponse(text: AsyncGenerator<string>, onCancel: () => voi
   return new Response(body, { headers: { "Content-Type": NDJSON_TYPE } });
 }
 
-/** Yields `first`, which was already taken from the iterator, and then the remaining batches. */
-async function* resumeBatches(
-  first: IteratorResult<readonly LineEntry[]>,
-  batches: AsyncIterator<readonly LineEntry[]>,
-): AsyncGenerator<readonly LineEntry[]> {
+/** Encodes `first`, which was already taken from the iterator, the other batches and the outcome. */
+async function* encodeBatches<T>(
+  first: IteratorResult<readonly T[]>,
+  batches: AsyncIterator<readonly T[]>,
+  { encode, getWarnings, getCursor }: NdjsonOptions<T>,
+): AsyncGenerator<string> {
   try {
-    for (let next = first; next.done !== true; next = await batches.next()) yield next.value;
-  } finally {
-    await batches.return?.();
+    try {
+      for (let next = first; next.done !== true; next = await batches.next())
+        if (next.value.length > 0) yield next.value.map(encode).join("");
+    } finally {
+      await batches.return?.();
+    }
+  } catch (error) {
+    yield `{"error":${quoteJson(toHttpError(error).text)}}\n`;
+    return;
   }
+  const warnings = getWarnings();
+  if (warnings.length > 0) yield `{${warningsMember(warnings)}}\n`;
+  const cursor = getCursor?.();
+  if (cursor !== undefined) yield `{"cursor":${quoteJson(cursor)}}\n`;
 }
 
-/** Every yielded text ends with a newline. */
-async function* encodeBatches(
-  batches: AsyncGenerator<readonly LineEntry[]>,
+export function linesResponse(
   result: LinesOutput,
-  { categorize, cursor }: LinesOptions,
-): AsyncGenerator<string> {
+  { categorize, cursor, onCancel }: LinesOptions,
+): Promise<Response> {
   const labelTexts = new WeakMap<object, string>();
   const encodeLabels = ({ labels }: LineEntry) => {
     let text = labelTexts.get(labels);
@@ -89,19 +105,12 @@ async function* encodeBatches(
     }
     return text;
   };
-  try {
-    for await (const batch of batches) {
-      if (batch.length > 0)
-        yield batch.map((entry) => encodeLine(entry, encodeLabels(entry))).join("");
-    }
-  } catch (error) {
-    yield `{"error":${quoteJson(toHttpError(error).text)}}\n`;
-    return;
-  }
-  const { warnings } = result.scan;
-  if (warnings.length > 0) yield `{${warningsMember(warnings)}}\n`;
-  const next = cursor ? result.cursor() : undefined;
-  if (next !== undefined) yield `{"cursor":${quoteJson(next)}}\n`;
+  return ndjsonResponse(result.batches, {
+    encode: (entry) => encodeLine(entry, encodeLabels(entry)),
+    getWarnings: () => result.scan.warnings,
+    getCursor: () => (cursor ? result.cursor() : undefined),
+    onCancel,
+  });
 }
 
 /**

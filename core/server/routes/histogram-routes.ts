@@ -3,10 +3,8 @@
  * step.
  */
 
-import { quoteJson } from "../../lib/go/json-text.ts";
 import { NS_PER_MS } from "../../model/time.ts";
 import type { LinesRequest } from "../../ports/query-service.ts";
-import { DownstreamError, toHttpError } from "../http/errors.ts";
 import { countLevelsByStep, type LevelStep } from "../http/level-counts.ts";
 import { NDJSON_TYPE, ndjsonResponse } from "../http/ndjson.ts";
 import { parseLinesRequest } from "../http/params.ts";
@@ -14,7 +12,6 @@ import type { QueryTracker } from "../http/query-tracker.ts";
 import { parseReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
 import { type Route, type RouteCall, route } from "../http/route.ts";
 import { BOUNDS, QUERY, QUERY_ERROR_DOCS, READ_GROUP, STEP } from "../http/route-docs.ts";
-import { warningsMember } from "../http/warnings.ts";
 
 export function histogramRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[] {
   async function histogram(call: RouteCall): Promise<Response> {
@@ -36,14 +33,11 @@ export function histogramRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Rou
     // The first tenant's limits supply the names of the fields that hold a level.
     const names = deps.services.limits.forTenant(tenants[0]!);
     const steps = countLevelsByStep(lines.batches, { step: BigInt(stepMs) * NS_PER_MS, names });
-    // Wait for the first batch, so that an early failure gets a normal error status.
-    const first = await steps.next().catch((error) => {
-      throw new DownstreamError(error);
+    return await ndjsonResponse(steps, {
+      encode: encodeStep,
+      getWarnings: () => lines.scan.warnings,
+      onCancel: lines.cancel,
     });
-    return ndjsonResponse(
-      encodeSteps(first, steps, () => lines.scan.warnings),
-      lines.cancel,
-    );
   }
 
   return [
@@ -63,24 +57,6 @@ export function histogramRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Rou
       },
     }),
   ];
-}
-
-async function* encodeSteps(
-  first: IteratorResult<readonly LevelStep[]>,
-  steps: AsyncGenerator<readonly LevelStep[]>,
-  warnings: () => readonly string[],
-): AsyncGenerator<string> {
-  try {
-    for (let next = first; next.done !== true; next = await steps.next()) {
-      if (next.value.length > 0) yield next.value.map(encodeStep).join("");
-    }
-  } catch (error) {
-    yield `{"error":${quoteJson(toHttpError(error).text)}}\n`;
-    return;
-  } finally {
-    await steps.return(undefined);
-  }
-  if (warnings().length > 0) yield `{${warningsMember(warnings())}}\n`;
 }
 
 function encodeStep({ time, levels }: LevelStep): string {
