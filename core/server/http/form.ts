@@ -3,6 +3,7 @@
  * the URL.
  */
 import { parseMediaType } from "../../ingest/codec/body.ts";
+import { concatBytes } from "../../lib/compress/concat.ts";
 import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { BadRequest, LimitExceeded, Unavailable } from "../../model/errors.ts";
@@ -168,38 +169,14 @@ async function readBytes(
   if (request.body === null) return new Uint8Array(0);
   const pieces: Uint8Array[] = [];
   let size = 0;
-  for await (const piece of readPieces(request.body)) {
+  // Leaving the loop cancels the rest of a rejected body.
+  for await (const piece of request.body) {
     size += piece.length;
     if (size > maxBytes) throw tooLargeError(size);
     reserveBody?.(piece.length);
     pieces.push(piece);
   }
-  return concatPieces(pieces, size);
-}
-
-async function* readPieces(stream: ReadableStream<Uint8Array>): AsyncGenerator<Uint8Array> {
-  const reader = stream.getReader();
-  let done = false;
-  try {
-    while (!done) {
-      const next = await reader.read();
-      done = next.done;
-      if (next.value !== undefined) yield next.value;
-    }
-  } finally {
-    // A body that is rejected is not read to its end.
-    if (!done) await reader.cancel().catch(() => undefined);
-  }
-}
-
-function concatPieces(pieces: readonly Uint8Array[], size: number): Uint8Array<ArrayBuffer> {
-  const bytes = new Uint8Array(size);
-  let offset = 0;
-  for (const piece of pieces) {
-    bytes.set(piece, offset);
-    offset += piece.length;
-  }
-  return bytes;
+  return concatBytes(pieces, size) as Uint8Array<ArrayBuffer>;
 }
 
 function createTooLargeError(bytes: number, maxBytes: number): LimitExceeded {
