@@ -21,9 +21,9 @@ export interface Route extends RouteDoc {
   readonly methods: Readonly<Partial<Record<Method, Handler>>>;
   /**
    * Whether this route's error messages end with a newline. This mirrors Loki, where plain handlers
-   * add one and the query frontend does not.
+   * add one and the query frontend does not. The default is true.
    */
-  readonly errorsEndWithNewline: boolean;
+  readonly errorsEndWithNewline?: boolean;
   /** GET has side effects on this route, so HEAD is rejected. */
   readonly hasSideEffects?: true;
   /** The GET handler serves every method, as Loki's `/metrics` does. */
@@ -95,10 +95,10 @@ export function route(
   methods: readonly Method[],
   path: string,
   handler: Handler,
-  doc: RouteDoc & Partial<Pick<Route, "errorsEndWithNewline" | "hasSideEffects" | "anyMethod">>,
+  doc: RouteDoc & Pick<Route, "errorsEndWithNewline" | "hasSideEffects" | "anyMethod">,
 ): Route {
   const entries = methods.map((method) => [method, handler]);
-  return { errorsEndWithNewline: true, ...doc, path, methods: Object.fromEntries(entries) };
+  return { ...doc, path, methods: Object.fromEntries(entries) };
 }
 
 export function requiredAccess({ access }: Pick<Route, "access">, method: string): RouteAccess {

@@ -118,7 +118,7 @@ async function handleRequest(
     const { status, text, level, retryAfter } = toHttpError(error);
     recordOutcome(status, { cause: unwrapDownstreamError(error), level });
     // Loki's 401 messages end with a newline on every route.
-    const needsNewline = route.errorsEndWithNewline || status === 401;
+    const needsNewline = route.errorsEndWithNewline !== false || status === 401;
     const response = textResponse(
       status,
       needsNewline && !text.endsWith("\n") ? `${text}\n` : text,

@@ -142,7 +142,6 @@ export function adminRoutes({ admin, metrics, clock }: Services, settings: HttpS
         GET: () => messageResponse(`Current log level is ${admin.logLevel()}`),
         POST: setLogLevel,
       },
-      errorsEndWithNewline: true,
     },
   ];
 }

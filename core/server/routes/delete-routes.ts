@@ -201,7 +201,6 @@ export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
       ...DELETE_DOC,
       path: "/loki/api/v1/delete",
       methods: { POST: add, PUT: add, GET: list, DELETE: cancel },
-      errorsEndWithNewline: true,
     },
     route(["GET"], "/loki/api/v1/cache/generation_numbers", handleCacheGeneration, {
       ...DELETE_GROUP,

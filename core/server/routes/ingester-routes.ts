@@ -139,7 +139,6 @@ function markerRoute(marker: ShutdownMarker | undefined): Route {
   return {
     ...MARKER_DOC,
     path,
-    errorsEndWithNewline: true,
     methods: {
       GET: async () => textResponse(200, (await marker.isSet()) ? "set" : "unset"),
       POST: () => marker.set().then(noContent),

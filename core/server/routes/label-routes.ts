@@ -105,58 +105,47 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
     legacyResponse(call, await queryLabelNames(call));
   const handleLegacyValues = async (call: RouteCall) =>
     legacyResponse(call, await queryLabelValues(call));
+  const namesDoc = {
+    errorsEndWithNewline: false,
+    ...METADATA_GROUP,
+    summary: "Names of labels.",
+    parameters: LABEL_PARAMETERS,
+    responses: { 200: LIST_RESPONSE_DOC },
+  };
+  const valuesDoc = {
+    ...namesDoc,
+    summary: "Values of a label.",
+    parameters: [NAME, ...LABEL_PARAMETERS],
+  };
+  const seriesDoc = { ...namesDoc, summary: "Label sets of streams." };
+  const legacyDoc = { ...LEGACY_GROUP, responses: { 200: LEGACY_RESPONSE_DOC } };
   return [
-    route(methods, "/loki/api/v1/labels", handleNames, {
-      errorsEndWithNewline: false,
-      ...METADATA_GROUP,
-      summary: "Names of labels.",
-      parameters: LABEL_PARAMETERS,
-      responses: { 200: LIST_RESPONSE_DOC },
-    }),
+    route(methods, "/loki/api/v1/labels", handleNames, namesDoc),
     route(methods, "/loki/api/v1/label", handleNames, {
-      errorsEndWithNewline: false,
-      ...METADATA_GROUP,
-      summary: "Names of labels.",
-      parameters: LABEL_PARAMETERS,
-      responses: { 200: LIST_RESPONSE_DOC },
+      ...namesDoc,
       deprecated: "use /loki/api/v1/labels",
     }),
-    route(methods, "/loki/api/v1/label/:name/values", handleValues, {
-      errorsEndWithNewline: false,
-      ...METADATA_GROUP,
-      summary: "Values of a label.",
-      parameters: [NAME, ...LABEL_PARAMETERS],
-      responses: { 200: LIST_RESPONSE_DOC },
-    }),
+    route(methods, "/loki/api/v1/label/:name/values", handleValues, valuesDoc),
     route(methods, "/loki/api/v1/series", handleSeries, {
-      errorsEndWithNewline: false,
-      ...METADATA_GROUP,
-      summary: "Label sets of streams.",
+      ...seriesDoc,
       parameters: [MATCH, ...BOUNDS, STRICT],
       responses: {
         200: jsonResponseDoc("Label sets, unordered.", '{"status":"success","data":[{"app":"x"}]}'),
       },
     }),
     route(methods, "/api/prom/label", handleLegacyNames, {
-      errorsEndWithNewline: false,
-      ...LEGACY_GROUP,
-      summary: "Names of labels.",
-      parameters: LABEL_PARAMETERS,
-      responses: { 200: LEGACY_RESPONSE_DOC },
+      ...namesDoc,
+      ...legacyDoc,
       deprecated: "use /loki/api/v1/labels",
     }),
     route(methods, "/api/prom/label/:name/values", handleLegacyValues, {
-      errorsEndWithNewline: false,
-      ...LEGACY_GROUP,
-      summary: "Values of a label.",
-      parameters: [NAME, ...LABEL_PARAMETERS],
-      responses: { 200: LEGACY_RESPONSE_DOC },
+      ...valuesDoc,
+      ...legacyDoc,
       deprecated: "use /loki/api/v1/label/{name}/values",
     }),
     route(methods, "/api/prom/series", handleSeries, {
-      errorsEndWithNewline: false,
+      ...seriesDoc,
       ...LEGACY_GROUP,
-      summary: "Label sets of streams.",
       parameters: [MATCH, ...BOUNDS],
       responses: { 200: jsonResponseDoc("Label sets, unordered.") },
       deprecated: "use /loki/api/v1/series",

@@ -35,7 +35,6 @@ export function ringRoutes({ rings = {}, clock }: Services, settings: HttpSettin
   return Object.entries(rings).map(([path, ring]) => ({
     ...RING_ROUTE_DOC,
     path,
-    errorsEndWithNewline: true,
     methods: {
       GET: ({ request }: RouteCall) =>
         typeof ring === "string"

@@ -93,13 +93,11 @@ export function ruleRoutes(
       route(["GET"], path, listGroups, RULE_DOCS.all),
       {
         ...RULE_DOCS.namespace,
-        errorsEndWithNewline: true,
         path: `${path}/:namespace`,
         methods: { GET: listGroups, POST: setGroup, DELETE: removeGroups },
       },
       {
         ...RULE_DOCS.group,
-        errorsEndWithNewline: true,
         path: `${path}/:namespace/:group`,
         // A group gets its name from a request body, where a slash is valid.
         allowsSlashIn: "group",
