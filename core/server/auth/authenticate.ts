@@ -3,6 +3,7 @@
  * appear in responses or logs.
  */
 
+import { LRUCache } from "lru-cache";
 import type {
   ClientCertificate,
   PasswordCheck,
@@ -77,8 +78,8 @@ export class Authenticator {
   readonly #throttle: Throttle;
   readonly #guessThrottle: Throttle;
   readonly #logThrottle: Throttle;
-  /** The pairs of address and user that have authenticated by password, least recent first. */
-  readonly #knownClients = new Set<string>();
+  /** The pairs of address and user that have authenticated by password. */
+  readonly #knownClients = new LRUCache<string, true>({ max: MAX_KNOWN_CLIENTS });
 
   constructor(settings: AuthenticatorSettings, deps: AuthenticatorDeps) {
     this.#settings = settings;
@@ -198,7 +199,7 @@ export class Authenticator {
     }
     const user = cachedUser ?? (await this.#passwords.verify(name, password));
     if (user !== undefined) {
-      this.#rememberClient(client);
+      this.#knownClients.set(client, true);
       return acceptUser(user);
     }
     const reason = this.#passwords.hasUser(name) ? "wrong password" : "unknown user";
@@ -210,14 +211,6 @@ export class Authenticator {
     if (this.#guessThrottle.waitMs(client) === 0) return;
     const fields = { peer, kind: "basic", user, why: "too many guesses while throttled", failures };
     this.#deps.logger.log("warn", "sign-in refused", fields, AT_EVERY_LEVEL);
-  }
-
-  #rememberClient(client: string): void {
-    this.#knownClients.delete(client);
-    this.#knownClients.add(client);
-    if (this.#knownClients.size <= MAX_KNOWN_CLIENTS) return;
-    const [oldest] = this.#knownClients;
-    this.#knownClients.delete(oldest!);
   }
 
   async #checkBearer(

@@ -4,6 +4,7 @@
  * together, so a wrong password can neither be cached nor match another user's entry.
  */
 
+import { LRUCache } from "lru-cache";
 import { toHex } from "../../lib/bytes/binary-text.ts";
 import { sha256 } from "../../lib/bytes/digest.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
@@ -36,7 +37,7 @@ export class PasswordVerifier {
   readonly #clock: Clock;
   /** A per-process salt, so that a digest in memory is useless elsewhere. */
   readonly #salt: string;
-  readonly #cacheExpiryMs = new Map<string, number>();
+  readonly #cacheExpiryMs = new LRUCache<string, number>({ max: MAX_CACHE_SIZE });
   readonly #hashSlots = new Semaphore(MAX_CONCURRENT_HASHES);
 
   constructor(
@@ -57,7 +58,7 @@ export class PasswordVerifier {
   async verifyCached(name: string, password: string): Promise<User | undefined> {
     const user = this.#users.get(name);
     const key = await this.#cacheKey(name, password);
-    const untilMs = this.#cacheExpiryMs.get(key);
+    const untilMs = this.#cacheExpiryMs.peek(key);
     return untilMs !== undefined && this.#clock.ticksMs() < untilMs ? user : undefined;
   }
 
@@ -73,7 +74,10 @@ export class PasswordVerifier {
     }
     const isValid = await this.#hashSlots.run(() => this.#check.verify(password, hash));
     if (!isValid || user === undefined) return undefined;
-    this.#addToCache(await this.#cacheKey(name, password));
+    this.#cacheExpiryMs.set(
+      await this.#cacheKey(name, password),
+      this.#clock.ticksMs() + CACHE_TTL_MS,
+    );
     return user;
   }
 
@@ -93,15 +97,5 @@ export class PasswordVerifier {
    */
   async #cacheKey(name: string, password: string): Promise<string> {
     return toHex(sha256(`${this.#salt}:${name.length}:${name}:${password}`));
-  }
-
-  #addToCache(key: string): void {
-    const [oldest] = this.#cacheExpiryMs.keys();
-    if (this.#cacheExpiryMs.size >= MAX_CACHE_SIZE && oldest !== undefined) {
-      this.#cacheExpiryMs.delete(oldest);
-    }
-    // Deleting first moves an existing key to the end of the eviction order.
-    this.#cacheExpiryMs.delete(key);
-    this.#cacheExpiryMs.set(key, this.#clock.ticksMs() + CACHE_TTL_MS);
   }
 }

@@ -3,6 +3,8 @@
  * until the store responds with its throttling error, SlowDown, which cuts the rate to 70 %. The
  * rate then rises each second, until the limit is lifted.
  */
+
+import { LRUCache } from "lru-cache";
 import type { Clock } from "../../ports/clock.ts";
 
 /** The minimum time between cuts, so that one burst of SlowDowns counts once. */
@@ -37,7 +39,7 @@ interface PrefixState {
 
 export class AdaptiveRateLimiter {
   readonly #clock: Clock;
-  readonly #prefixes = new Map<string, PrefixState>();
+  readonly #prefixes = new LRUCache<string, PrefixState>({ max: MAX_PREFIXES });
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -76,7 +78,7 @@ export class AdaptiveRateLimiter {
 
   /** Returns requests per second; infinite if unlimited. */
   getRate(prefix: string): number {
-    return this.#prefixes.get(prefix)?.rate ?? Number.POSITIVE_INFINITY;
+    return this.#prefixes.peek(prefix)?.rate ?? Number.POSITIVE_INFINITY;
   }
 
   #getState(prefix: string): PrefixState {
@@ -91,16 +93,7 @@ export class AdaptiveRateLimiter {
         windowRequests: 0,
         windowStartMs: this.#clock.ticksMs(),
       };
-    } else {
-      this.#prefixes.delete(prefix);
-    }
-    // Reinsert, so that the Map's first key is the least recently used.
-    this.#prefixes.set(prefix, state);
-    if (this.#prefixes.size > MAX_PREFIXES) {
-      for (const oldest of this.#prefixes.keys()) {
-        this.#prefixes.delete(oldest);
-        break;
-      }
+      this.#prefixes.set(prefix, state);
     }
     return state;
   }
