@@ -4,6 +4,7 @@ import { readFile } from "node:fs/promises";
 import { fetchBounded } from "../../../adapters/jwt/bounded-fetch.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { acceptsOidc } from "../../../core/config/validate-auth.ts";
+import { onceSuccessful } from "../../../core/lib/concurrency/once.ts";
 import { VolatileObjectStore } from "../../../core/lib/in-memory/object-store.ts";
 import type { OidcClient } from "../../../core/ports/authentication.ts";
 import { type Logger, NOOP_LOGGER } from "../../../core/ports/logger.ts";
@@ -40,15 +41,7 @@ export async function openOidc(
     );
   }
   const cookies = new EncryptedCookies(sessionSecret, settings.uiUrl, runtime.clock);
-  let client: Promise<OidcClient> | undefined;
-  const getClient = () => {
-    client ??= connect(config, settings, clientSecret).catch((error) => {
-      // The next login tries again.
-      client = undefined;
-      throw error;
-    });
-    return client;
-  };
+  const getClient = onceSuccessful(() => connect(config, settings, clientSecret));
   const ended = new EndedSessions({ ...deps, clock: runtime.clock });
   const sessions = new Sessions(settings, cookies, ended);
   return { uiUrl: settings.uiUrl, cookies, sessions, getClient };

@@ -7,6 +7,7 @@
 import { handleUnary } from "../../cluster/rpc/call.ts";
 import { getCallTenant } from "../../cluster/rpc/call-metadata.ts";
 import { RULER } from "../../cluster/rpc/methods.ts";
+import { onceSuccessful } from "../../lib/concurrency/once.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
 import type { RuleStorage } from "../../ports/rules.ts";
@@ -61,8 +62,8 @@ export function createRulerRole(context: RulerContext, ports: RulerPorts): Ruler
   let wasEmpty = false;
   let instance: RunningRuler | undefined;
 
-  const openStorage = once(ports.openStorage);
-  const ensureRunning = once(async () => {
+  const openStorage = onceSuccessful(ports.openStorage);
+  const ensureRunning = onceSuccessful(async () => {
     if (!isStarted) throw new Unavailable("the ruler is not running");
     const { createEvaluator } = await import("./ruler-evaluator.ts");
     const created = await createEvaluator(context, ports, await openStorage(), signal);
@@ -120,16 +121,4 @@ export async function hasRules(storage: RuleStorage, signal: AbortSignal): Promi
   // prefixes below it.
   for await (const _ of storage.objects.list("rules/", { signal })) return true;
   return false;
-}
-
-/** Memoizes a successful result. After a failure, the next call retries. */
-function once<T>(make: () => Promise<T>): () => Promise<T> {
-  let pending: Promise<T> | undefined;
-  return () => {
-    pending ??= make().catch((error) => {
-      pending = undefined;
-      throw error;
-    });
-    return pending;
-  };
 }
