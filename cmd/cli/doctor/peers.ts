@@ -14,12 +14,9 @@ import { isBolt, type Schema } from "../../../core/model/schema.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { addressLookup } from "../../platform/address-lookup.ts";
 import { loadSystemCaCertificates } from "../../platform/ca-certificates.ts";
+import { readClientTls } from "../../platform/client-tls.ts";
 import { openOidc } from "../../server/auth/oidc.ts";
-import {
-  MEMCACHED_PORT,
-  memcachedTls,
-  readMemcachedAddresses,
-} from "../../server/storage/caches.ts";
+import { MEMCACHED_PORT, readMemcachedAddresses } from "../../server/storage/caches.ts";
 import { ok, type Probe } from "./probe.ts";
 
 /** Settings that hold gRPC addresses. */
@@ -86,7 +83,7 @@ export function cacheProbes(config: Config): Probe[] {
         subject: block,
         fix: `correct the address or the TLS settings in ${block}.memcached_client, or start memcached at ${name}`,
         run: async (signal) => {
-          const tls = memcachedTls(config, block);
+          const tls = readClientTls(config, `${block}.memcached_client`);
           if (tls !== undefined) await loadSystemCaCertificates();
           const lookUpAddresses = addressLookup(name, NOOP_LOGGER, MEMCACHED_PORT);
           await reachAny(await lookUpAddresses(), async (address) => {

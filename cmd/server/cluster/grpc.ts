@@ -20,6 +20,7 @@ import type { RoleContext } from "../../../core/server/roles/context.ts";
 import type { MemberCalls } from "../../../core/server/roles/member-calls.ts";
 import type { NetworkPorts } from "../../../core/server/roles/network.ts";
 import { loadSystemCaCertificates } from "../../platform/ca-certificates.ts";
+import { readClientTls } from "../../platform/client-tls.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
 import { meteredHandlers } from "../../platform/request-metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -139,22 +140,11 @@ export async function createGrpcDialer(
 
 /** Reads a gRPC client's TLS settings. Returns undefined if `tls_enabled` is off. */
 export async function readGrpcClientTls(config: Config, clientBlock: string) {
-  if (!config.bool(`${clientBlock}.tls_enabled`)) return undefined;
-  if (config.text(`${clientBlock}.tls_ca_path`) === "") await loadSystemCaCertificates();
-  const readPem = async (key: string) => {
-    const file = config.text(`${clientBlock}.${key}`);
-    return file === "" ? undefined : await readFile(file);
-  };
-  const [ca, cert, key] = await Promise.all(
-    ["tls_ca_path", "tls_cert_path", "tls_key_path"].map(readPem),
-  );
-  return {
-    ca,
-    cert,
-    key,
-    serverName: config.text(`${clientBlock}.tls_server_name`) || undefined,
-    skipVerify: config.bool(`${clientBlock}.tls_insecure_skip_verify`),
-  };
+  const tls = readClientTls(config, clientBlock);
+  if (tls === undefined) return undefined;
+  const { ca, cert, key } = tls;
+  if (ca === undefined) await loadSystemCaCertificates();
+  return { ca, cert, key, serverName: tls.servername, skipVerify: !tls.rejectUnauthorized };
 }
 
 /** Returns the DNS and gRPC access of the roles. */

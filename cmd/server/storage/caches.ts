@@ -1,6 +1,3 @@
-/** Builds memcached or in-process caches from Loki's cache configuration blocks. */
-import { readFileSync } from "node:fs";
-import type { ConnectionOptions } from "node:tls";
 import { MemcachedCache } from "../../../adapters/memcached/cache.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { MemoryCache } from "../../../core/lib/cache/cache.ts";
@@ -11,6 +8,7 @@ import type { Meter } from "../../../core/ports/meter.ts";
 import { cachedObjects } from "../../../core/storage/store/objects/cached-objects.ts";
 import { addressLookup } from "../../platform/address-lookup.ts";
 import { loadSystemCaCertificates } from "../../platform/ca-certificates.ts";
+import { readClientTls } from "../../platform/client-tls.ts";
 import { memoryLimit } from "../../platform/memory.ts";
 import { meteredMemcached } from "../../platform/request-metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -131,7 +129,7 @@ function createCache(config: Config, block: string, { logger, meter, signal }: C
     });
   }
   let servers: readonly string[] = [];
-  const tls = memcachedTls(config, block);
+  const tls = readClientTls(config, clientBlock);
   const lookup = addressLookup(names, logger, MEMCACHED_PORT);
   const refreshServers = async () => {
     if (tls !== undefined) await loadSystemCaCertificates();
@@ -173,24 +171,4 @@ export function readMemcachedAddresses(config: Config, block: string): string {
     config.text(`${block}.memcached_client.${key}`),
   );
   return addresses || (host === "" ? "" : `dnssrv+_${service}._tcp.${host}`);
-}
-
-/**
- * Reads a memcached client's TLS options, or returns undefined if TLS is off. Throws if a
- * certificate or key file cannot be read.
- */
-export function memcachedTls(config: Config, block: string): ConnectionOptions | undefined {
-  const clientBlock = `${block}.memcached_client`;
-  if (!config.bool(`${clientBlock}.tls_enabled`)) return undefined;
-  const read = (key: string) => {
-    const path = config.text(`${clientBlock}.${key}`);
-    return path === "" ? undefined : readFileSync(path);
-  };
-  return {
-    ca: read("tls_ca_path"),
-    cert: read("tls_cert_path"),
-    key: read("tls_key_path"),
-    servername: config.text(`${clientBlock}.tls_server_name`) || undefined,
-    rejectUnauthorized: !config.bool(`${clientBlock}.tls_insecure_skip_verify`),
-  };
 }
