@@ -23,9 +23,10 @@ export interface Status {
 /** Converts a handler's error to a status. */
 export function toStatus(error: unknown): Status {
   const metadata = new Metadata();
+  // A trailer cannot carry lone surrogates.
   if (!(error instanceof RpcFailure)) {
     const details = error instanceof Error ? error.message : String(error);
-    return { code: RPC_CODES.unknown, details: toWellFormed(details), metadata };
+    return { code: RPC_CODES.unknown, details: details.toWellFormed(), metadata };
   }
   const { code, message, details } = error;
   if (details.length > 0) {
@@ -38,7 +39,7 @@ export function toStatus(error: unknown): Status {
     }
     metadata.set(DETAILS_KEY, Buffer.from(status.take()));
   }
-  return { code, details: toWellFormed(message), metadata };
+  return { code, details: message.toWellFormed(), metadata };
 }
 
 /** Converts an error from grpc-js to an RpcFailure. */
@@ -70,9 +71,4 @@ function decodeDetails(encoded: Uint8Array): RpcDetail[] {
     details.push({ type, value });
   }
   return details;
-}
-
-/** Replaces lone surrogates, which a trailer cannot carry, with U+FFFD. */
-function toWellFormed(text: string): string {
-  return text.replaceAll(/\p{Surrogate}/gu, "\ufffd");
 }

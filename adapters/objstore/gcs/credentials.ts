@@ -6,7 +6,6 @@
  * its limit of 150 MB. Its current version also needs Node 22.
  */
 
-import { toBase64 } from "../../../core/lib/bytes/binary-text.ts";
 import { utf8 } from "../../../core/lib/bytes/text.ts";
 import type { Fetch } from "../../../core/lib/net/transport.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
@@ -237,20 +236,16 @@ function buildFormPost(fields: Record<string, string>): RequestInit {
 /** Signs with RS256. */
 async function signJwt(header: object, claims: object, pem: string): Promise<string> {
   const text = [{ alg: "RS256", typ: "JWT", ...header }, claims]
-    .map((part) => urlBase64(utf8(JSON.stringify(part))))
+    .map((part) => Buffer.from(JSON.stringify(part)).toString("base64url"))
     .join(".");
   const algorithm = { name: "RSASSA-PKCS1-v1_5", hash: "SHA-256" };
   const key = await crypto.subtle.importKey("pkcs8", pemToDer(pem), algorithm, false, ["sign"]);
   const signature = await crypto.subtle.sign(algorithm, key, utf8(text));
-  return `${text}.${urlBase64(new Uint8Array(signature))}`;
+  return `${text}.${Buffer.from(signature).toString("base64url")}`;
 }
 
 function pemToDer(pem: string): Uint8Array<ArrayBuffer> {
   // Remove the BEGIN and END lines and all whitespace, which leaves base64.
   const text = pem.replaceAll(/-----[^-]+-----|\s/g, "");
   return Uint8Array.from(atob(text), (char) => char.charCodeAt(0));
-}
-
-function urlBase64(bytes: Uint8Array): string {
-  return toBase64(bytes).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 }

@@ -1,6 +1,7 @@
 /** An object store over a Cloudflare R2 binding, which needs no credentials or signing. */
 
 import { backoffMs } from "../../../core/lib/concurrency/backoff.ts";
+import { unlessAborted } from "../../../core/lib/concurrency/unless-aborted.ts";
 import { Unavailable } from "../../../core/model/errors.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import {
@@ -117,14 +118,9 @@ export class R2ObjectStore implements ObjectStore {
     });
     if (signal === undefined) return await result;
     // The binding takes no signal, so an abort only stops the wait for its result.
-    const { promise: aborted, reject } = Promise.withResolvers<never>();
-    const abort = () => reject(signal.reason);
-    signal.addEventListener("abort", abort, { once: true });
-    try {
-      return await Promise.race([result, aborted]);
-    } finally {
-      signal.removeEventListener("abort", abort);
-    }
+    const value = await unlessAborted(signal, result);
+    signal.throwIfAborted();
+    return value as T;
   }
 }
 

@@ -8,12 +8,12 @@
  * On Linux, a connection of the server's own account needs neither.
  */
 
-import { createHash, timingSafeEqual } from "node:crypto";
 import { dirname } from "node:path";
 import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
 import { getPeer } from "../../../adapters/runtime/bun/serve-tls.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { toHex } from "../../../core/lib/bytes/binary-text.ts";
+import { equalDigests, sha256, sha256Hex } from "../../../core/lib/bytes/digest.ts";
 import { fromUtf8, utf8 } from "../../../core/lib/bytes/text.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import { parseAuthorization } from "../../../core/server/auth/authorization-header.ts";
@@ -47,7 +47,7 @@ export class OwnerAccess implements Owner {
 
   private constructor(token: string, path: string) {
     this.#lastingToken = token;
-    this.#browserKey = digest(`browser ${token}`).toString("hex");
+    this.#browserKey = sha256Hex(`browser ${token}`);
     this.refusal =
       "collected logs are private to the account that runs the server: use that account (sudo for a service), " +
       `open the link that the server printed at its start, or send the bearer token in ${path}\n`;
@@ -137,9 +137,5 @@ function generateToken(): string {
 
 /** Compares in constant time. */
 function isEqual(secret: string, presented: string): boolean {
-  return timingSafeEqual(digest(secret), digest(presented));
-}
-
-function digest(text: string): Buffer {
-  return createHash("sha256").update(text).digest();
+  return equalDigests(sha256(secret), sha256(presented));
 }

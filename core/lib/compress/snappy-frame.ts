@@ -10,13 +10,13 @@
 
 import { Corrupt, TooLarge } from "../../model/errors.ts";
 import { crc32c } from "../bytes/crc32c.ts";
+import { writeUvarint } from "../bytes/varint.ts";
 import {
   FRAGMENT_MEMORY_BYTES,
   FRAGMENT_OUTPUT_OFFSET,
   FRAGMENT_SIZE,
   maxEncodedSize,
   snappyDecodeBlock,
-  writeSize,
 } from "./snappy.ts";
 import { getSnappyKernel, INPUT_OFFSET } from "./snappy-kernel.ts";
 import { encodePortable } from "./snappy-portable.ts";
@@ -200,7 +200,7 @@ function encodeInto(
   }
   const memory = kernel.reserve(FRAGMENT_MEMORY_BYTES);
   memory.set(text, INPUT_OFFSET);
-  const elementsOffset = writeSize(out, offset, text.length);
+  const elementsOffset = writeUvarint(out, offset, text.length);
   const end = kernel.encode(INPUT_OFFSET, INPUT_OFFSET + text.length, FRAGMENT_OUTPUT_OFFSET);
   out.set(memory.subarray(FRAGMENT_OUTPUT_OFFSET, end), elementsOffset);
   return {

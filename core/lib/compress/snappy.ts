@@ -4,6 +4,7 @@
  * snappy-frame.ts.
  */
 import { Corrupt } from "../../model/errors.ts";
+import { writeUvarint } from "../bytes/varint.ts";
 import { getSnappyKernel, INPUT_OFFSET, PADDING_BYTES } from "./snappy-kernel.ts";
 import { decodePortable, encodePortable } from "./snappy-portable.ts";
 import { readBlockSize } from "./snappy-size.ts";
@@ -58,7 +59,7 @@ export function snappyEncodeToScratch(bytes: Uint8Array): Uint8Array {
   const maxSize = 5 + maxEncodedSize(bytes.length);
   const out =
     maxSize > SCRATCH_SIZE ? new Uint8Array(maxSize) : (scratch ??= new Uint8Array(SCRATCH_SIZE));
-  let offset = writeSize(out, 0, bytes.length);
+  let offset = writeUvarint(out, 0, bytes.length);
   for (let start = 0; start < bytes.length; start += FRAGMENT_SIZE) {
     const fragment = bytes.subarray(start, start + FRAGMENT_SIZE);
     memory.set(fragment, INPUT_OFFSET);
@@ -79,13 +80,3 @@ export const FRAGMENT_OUTPUT_OFFSET = INPUT_OFFSET + FRAGMENT_SIZE + PADDING_BYT
 /** The kernel memory that one fragment needs for its input and output. */
 export const FRAGMENT_MEMORY_BYTES =
   FRAGMENT_SIZE + PADDING_BYTES + maxEncodedSize(FRAGMENT_SIZE) + PADDING_BYTES;
-
-/** Writes a block's leading size varint and returns the offset after it. */
-export function writeSize(out: Uint8Array, offset: number, size: number): number {
-  while (size >= 0x80) {
-    out[offset++] = (size & 0x7f) | 0x80;
-    size = Math.floor(size / 128);
-  }
-  out[offset++] = size;
-  return offset;
-}
