@@ -10,7 +10,7 @@ import { remoteStoreTests, systemDeps } from "../../../scripts/integration/remot
 import { startTokenServer } from "../../../scripts/integration/token-server.ts";
 import { NO_TOKEN } from "../token.ts";
 import { makeAzureStore } from "./object-store.ts";
-import { AccountKey } from "./sign.ts";
+import { signWithAccountKey } from "./sign.ts";
 
 /** Azurite's fixed, publicly documented account name and key. */
 const ACCOUNT = "devstoreaccount1";
@@ -108,7 +108,6 @@ async function makeContainer(endpoint: string, name: string): Promise<void> {
 async function sendSigned(endpoint: string, method: string, path: string): Promise<Response> {
   const url = new URL(`${endpoint}/${ACCOUNT}${path}`);
   const headers = { "x-ms-version": "2021-08-06", "x-ms-date": new Date().toUTCString() };
-  const key = new AccountKey(ACCOUNT, KEY);
-  const authorization = await key.authorization({ method, url, headers, size: 0 });
+  const authorization = signWithAccountKey(ACCOUNT, KEY, { method, url, headers, size: 0 });
   return await fetch(url, { method, headers: { ...headers, authorization } });
 }

@@ -29,7 +29,7 @@ import { openRemote, type RemoteStoreDeps } from "../../../core/storage/objstore
 import { type BufferedResponse, parseModified, readCompleteXml, request } from "../request.ts";
 import type { TokenSource } from "../token.ts";
 import { elements, elementText, escapeXml } from "../xml.ts";
-import { AccountKey } from "./sign.ts";
+import { signWithAccountKey } from "./sign.ts";
 
 export interface AzureDeps extends RemoteStoreDeps {
   /**
@@ -57,15 +57,12 @@ type Query = Readonly<Record<string, string>>;
 class AzureDriver implements StoreDriver {
   readonly maxParts = MAX_BLOCKS;
   readonly #settings: AzureSettings;
-  readonly #accountKey: AccountKey | undefined;
   readonly #tokens: TokenSource;
   readonly #fetch: Fetch | undefined;
   readonly #clock: Clock;
 
   constructor(settings: AzureSettings, { tokens, clock, fetch }: AzureDeps) {
-    const { identity, account } = settings;
     this.#settings = settings;
-    this.#accountKey = identity.kind === "key" ? new AccountKey(account, identity.key) : undefined;
     this.#tokens = tokens;
     this.#fetch = fetch;
     this.#clock = clock;
@@ -185,9 +182,9 @@ class AzureDriver implements StoreDriver {
       ...options.headers,
     };
     let token: string | undefined;
-    if (this.#accountKey !== undefined) {
+    if (identity.kind === "key") {
       const call = { method, url, headers, size: options.body?.length ?? 0 };
-      headers["authorization"] = await this.#accountKey.authorization(call);
+      headers["authorization"] = signWithAccountKey(this.#settings.account, identity.key, call);
     } else if (identity.kind === "sas") {
       url.search += `${url.search === "" ? "?" : "&"}${identity.query}`;
     } else {

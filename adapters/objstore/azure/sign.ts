@@ -24,23 +24,10 @@ const POSITIONAL_HEADERS = [
   ...["date", "if-modified-since", "if-match", "if-none-match", "if-unmodified-since", "range"],
 ];
 
-export class AccountKey {
-  readonly #account: string;
-  readonly #key: string;
-
-  constructor(account: string, key: string) {
-    this.#account = account;
-    this.#key = key;
-  }
-
-  /** Returns the value of the Authorization header for a request. */
-  async authorization(call: RequestToSign): Promise<string> {
-    const signature = hmacSha256(
-      Buffer.from(atob(this.#key), "latin1"),
-      textToSign(this.#account, call),
-    );
-    return `SharedKey ${this.#account}:${toBase64(signature)}`;
-  }
+/** Returns the value of the Authorization header for a request. */
+export function signWithAccountKey(account: string, key: string, call: RequestToSign): string {
+  const signature = hmacSha256(Buffer.from(atob(key), "latin1"), textToSign(account, call));
+  return `SharedKey ${account}:${toBase64(signature)}`;
 }
 
 function textToSign(account: string, { method, url, headers, size }: RequestToSign): string {
