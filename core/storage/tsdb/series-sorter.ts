@@ -76,13 +76,13 @@ export class SeriesSorter {
     this.#series = new ExternalSort(SERIES_FORMAT, scratch);
   }
 
-  /** Returns an ID for the symbol. If `text` is a slice of a larger string, that is not kept. */
-  intern(text: string): number {
+  /** Returns an ID for the symbol. A slice is copied, so that its larger string is not kept. */
+  intern(text: string, mayBeSlice = true): number {
     const known = this.#dictionary.get(text);
     if (known !== undefined) return known;
     if (this.#dictionaryBytes >= this.#scratch.bufferBytes) this.#clearDictionary();
     const id = this.#idCount++;
-    const copy = fromUtf8(utf8(text));
+    const copy = mayBeSlice ? fromUtf8(utf8(text)) : text.toWellFormed();
     this.#dictionary.set(copy, id);
     this.#dictionaryBytes += ITEM_BYTES + text.length;
     this.#symbols.add({ text: copy, id, hasSurrogates: SURROGATES.test(copy) });

@@ -134,7 +134,8 @@ class MergedIndexWriter {
       chunkLists.write(body, chunks);
       this.#extendBounds(chunks);
       staged.tail.uvarint(body.size);
-      staged.append(body.view());
+      staged.tail.append(body);
+      staged.commit();
       this.#chunkCount += chunks.count;
       if (++this.#seriesCount % ITEMS_PER_PAUSE === 0) yield;
     }

@@ -15,8 +15,11 @@ import { writeChunkColumns } from "./chunk-list.ts";
 import { SeriesSorter } from "./series-sorter.ts";
 import { writeIndex } from "./write-merged.ts";
 
-/** Sorted runs stay in memory like the result, but take less of it than their items. */
-const SORT_RUN_BYTES = 8 << 20;
+/**
+ * Sorted runs stay in memory like the result. They take less of it than their items, but cost time,
+ * so they begin only above some 100,000 series.
+ */
+const SORT_RUN_BYTES = 64 << 20;
 
 export class IndexWriter {
   readonly #version: 2 | 3;
@@ -24,6 +27,7 @@ export class IndexWriter {
   readonly #sorter = new SeriesSorter(this.#scratch);
   readonly #columns = new ChunkColumns();
   readonly #chunkList = new ByteWriter();
+  #labelSymbols = new Uint32Array(0);
   #isFinished = false;
 
   constructor(options: { version: 2 | 3 }) {
@@ -33,12 +37,15 @@ export class IndexWriter {
   /** Adds a series, or more chunks to the one with these labels and this fingerprint. */
   add(labels: Labels, fingerprint: bigint, chunks: readonly ChunkRef[]): void {
     assert(!this.#isFinished, "series added to a finished index");
-    const labelSymbols = new Uint32Array(2 * labels.length);
-    for (const [index, [name, value]] of labels.entries()) {
+    if (this.#labelSymbols.length < 2 * labels.length)
+      this.#labelSymbols = new Uint32Array(2 * labels.length);
+    const labelSymbols = this.#labelSymbols;
+    for (let index = 0; index < labels.length; index++) {
+      const { 0: name, 1: value } = labels[index]!;
       const isSorted = index === 0 || compareText(labels[index - 1]![0], name) < 0;
       assert(isSorted, "the labels of a series are not sorted");
-      labelSymbols[2 * index] = this.#sorter.intern(name);
-      labelSymbols[2 * index + 1] = this.#sorter.intern(value);
+      labelSymbols[2 * index] = this.#sorter.intern(name, false);
+      labelSymbols[2 * index + 1] = this.#sorter.intern(value, false);
     }
     this.#columns.clear();
     this.#columns.addAll(chunks);
