@@ -28,18 +28,7 @@ export type ItemKind =
   | "identifier"
   | Keyword;
 
-type Keyword =
-  | "block"
-  | "break"
-  | "continue"
-  | "define"
-  | "else"
-  | "end"
-  | "if"
-  | "nil"
-  | "range"
-  | "template"
-  | "with";
+type Keyword = (typeof KEYWORDS)[number];
 
 export interface Item {
   readonly kind: ItemKind;
@@ -50,7 +39,7 @@ export interface Item {
   readonly line: number;
 }
 
-const KEYWORDS: ReadonlySet<string> = new Set<Keyword>([
+const KEYWORDS = [
   "block",
   "break",
   "continue",
@@ -62,10 +51,10 @@ const KEYWORDS: ReadonlySet<string> = new Set<Keyword>([
   "range",
   "template",
   "with",
-]);
+] as const;
 
 export function isKeyword(word: string): word is Keyword {
-  return KEYWORDS.has(word);
+  return KEYWORDS.includes(word as Keyword);
 }
 
 const LEFT = "{{";

@@ -64,27 +64,19 @@ class Parser {
     const context = "define clause";
     const name = this.#parseTemplateName(this.#items.takeNonSpace(), context);
     this.#items.expect("rightDelim", context);
-    const outer = this.#enterTemplate();
-    const { list, end } = this.#parseList();
-    this.#leaveTemplate(outer);
-    if (end.kind !== "end") throw this.#items.error(`unexpected {{${end.kind}}} in ${context}`);
-    this.#addTemplate(name, list);
+    this.#parseNestedTemplate(name, context);
   }
 
-  /**
-   * Starts a nested template, which cannot see outer variables or loops. Returns the state to
-   * restore.
-   */
-  #enterTemplate() {
+  /** Parses and registers a nested template, which cannot see outer variables or loops. */
+  #parseNestedTemplate(name: string, context: string): void {
     const outer = { variables: this.#pipelines.variables, rangeDepth: this.#rangeDepth };
     this.#pipelines.variables = ["$"];
     this.#rangeDepth = 0;
-    return outer;
-  }
-
-  #leaveTemplate(outer: { variables: string[]; rangeDepth: number }): void {
+    const { list, end } = this.#parseList();
     this.#pipelines.variables = outer.variables;
     this.#rangeDepth = outer.rangeDepth;
+    if (end.kind !== "end") throw this.#items.error(`unexpected {{${end.kind}}} in ${context}`);
+    this.#addTemplate(name, list);
   }
 
   /**
@@ -213,11 +205,7 @@ class Parser {
     const item = this.#items.takeNonSpace();
     const name = this.#parseTemplateName(item, context);
     const pipe = this.#pipelines.parsePipeline(context, "rightDelim");
-    const outer = this.#enterTemplate();
-    const { list, end } = this.#parseList();
-    this.#leaveTemplate(outer);
-    if (end.kind !== "end") throw this.#items.error(`unexpected {{${end.kind}}} in ${context}`);
-    this.#addTemplate(name, list);
+    this.#parseNestedTemplate(name, context);
     return { kind: "template", pos: item.pos, name, pipe };
   }
 

@@ -13,10 +13,10 @@ import {
   isObject,
   isTrue,
   type JsonObject,
+  printValue,
   typeName,
   type Value,
 } from "../values.ts";
-import { valueToString } from "./text.ts";
 
 const list = defineVariadic([], "any", (_, values) => [...values]);
 const append = define(["any", "any"], ([items, item]) => [...requireList(items, "push"), item]);
@@ -79,14 +79,14 @@ export const SPRIG_LISTS: FunctionTable = {
     const { from, step, to } = parseSeqArguments(numbers.map(({ value }) => Number(value)));
     // `seq` includes its end, whereas `intRange` excludes it.
     return intRange(from, to + Math.sign(step), step)
-      .map(valueToString)
+      .map(printValue)
       .join(" ");
   }),
 
   dict: defineVariadic([], "any", (_, pairs) => {
     const out: Record<string, Value> = {};
     for (let index = 0; index < pairs.length; index += 2)
-      setKey(out, valueToString(pairs[index]), pairs[index + 1] ?? "");
+      setKey(out, printValue(pairs[index]), pairs[index + 1] ?? "");
     return out;
   }),
   get: define(["any", "string"], ([map, key]) =>
@@ -131,7 +131,7 @@ export const SPRIG_LISTS: FunctionTable = {
     if (args.length < 3) throw new GoError("dig needs at least three arguments");
     const [fallback, map] = args.slice(-2);
     let value: Value = map;
-    for (const key of args.slice(0, -2).map(valueToString)) {
+    for (const key of args.slice(0, -2).map(printValue)) {
       if (!isObject(value) || !Object.hasOwn(value, key)) return fallback;
       value = value[key];
     }
@@ -166,7 +166,7 @@ export function equalityKey(value: Value): string {
     const keys = Object.keys(value).sort(compareText);
     return `{${keys.map((key) => `${JSON.stringify(key)}:${equalityKey(value[key])}`).join()}}`;
   }
-  return `${typeName(value)} ${JSON.stringify(valueToString(value))}`;
+  return `${typeName(value)} ${JSON.stringify(printValue(value))}`;
 }
 
 /** Like the shell's `seq`, accepts `to`, `from to` or `from step to`. */

@@ -41,16 +41,16 @@ export const SPRIG_TEXT: FunctionTable = {
   ),
   quote: defineVariadic([], "any", (_, values) =>
     withoutNils(values)
-      .map((value) => quote(valueToString(value)))
+      .map((value) => quote(printValue(value)))
       .join(" "),
   ),
   squote: defineVariadic([], "any", (_, values) =>
     withoutNils(values)
-      .map((value) => `'${valueToString(value)}'`)
+      .map((value) => `'${printValue(value)}'`)
       .join(" "),
   ),
-  cat: defineVariadic([], "any", (_, values) => withoutNils(values).map(valueToString).join(" ")),
-  toString: define(["any"], ([value]) => valueToString(value)),
+  cat: defineVariadic([], "any", (_, values) => withoutNils(values).map(printValue).join(" ")),
+  toString: define(["any"], ([value]) => printValue(value)),
   toStrings: define(["any"], ([value]) => toStringList(value)),
   join: define(["string", "any"], ([separator, value]) => {
     const texts = toStringList(value);
@@ -66,15 +66,10 @@ export const SPRIG_TEXT: FunctionTable = {
   atoi: define(["string"], ([text]) => new Int(/^[+-]?\d+$/.test(text) ? BigInt(text) : 0n)),
 };
 
-/** Converts a value to a string like %v, as sprig does. */
-export function valueToString(value: Value): string {
-  return printValue(value);
-}
-
 /** Converts a list, or a single value, to a list of strings. */
 function toStringList(value: Value): readonly string[] {
   if (value === undefined || value === null) return [];
-  return isArray(value) ? withoutNils(value).map(valueToString) : [valueToString(value)];
+  return isArray(value) ? withoutNils(value).map(printValue) : [printValue(value)];
 }
 
 function withoutNils(values: readonly Value[]): Value[] {
