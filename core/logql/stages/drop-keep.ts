@@ -3,6 +3,7 @@
  * a, b="x"`. A regex matcher must match the whole value.
  */
 import { type CompiledMatcher, compileMatcher } from "../../lib/labels/matcher.ts";
+import { groupBy } from "../../model/maps.ts";
 import type { NamesStage } from "../syntax/ast-stages.ts";
 import { DETAILS, ERROR, PRESERVE } from "./error-labels.ts";
 import type { LabelBuilder } from "./label-builder.ts";
@@ -44,7 +45,7 @@ export class KeepStage implements RowStage {
   readonly #preserveErrorId: number;
 
   constructor(stage: NamesStage, names: NameTable) {
-    this.#selectors = groupById(compileSelectors(stage, names));
+    this.#selectors = groupBy(compileSelectors(stage, names), ({ id }) => id);
     this.#preserveErrorId = names.id(PRESERVE);
   }
 
@@ -73,16 +74,6 @@ function compileSelectors(stage: NamesStage, names: NameTable): LabelSelector[] 
     id: names.id(name),
     matcher: matcher === undefined ? undefined : compileMatcher(matcher),
   }));
-}
-
-function groupById(selectors: readonly LabelSelector[]): Map<number, LabelSelector[]> {
-  const grouped = new Map<number, LabelSelector[]>();
-  for (const selector of selectors) {
-    const group = grouped.get(selector.id);
-    if (group === undefined) grouped.set(selector.id, [selector]);
-    else group.push(selector);
-  }
-  return grouped;
 }
 
 function passes(matcher: CompiledMatcher | undefined, value: string): boolean {

@@ -2,9 +2,9 @@
 import { toDialAddress } from "../../cluster/memberlist/peer-address.ts";
 import type { GossipNode } from "../../cluster/memberlist/state.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { escapeHtml, STATUS_PAGE_HEADERS } from "../http/html.ts";
+import { escapeHtml } from "../http/html.ts";
 import { type Route, route } from "../http/route.ts";
-import { MEMBERSHIP_GROUP, textResponseDoc } from "../http/route-docs.ts";
+import { htmlResponse, MEMBERLIST_DOC } from "./ring-routes.ts";
 
 export interface MemberlistView {
   readonly member: { nodes(): readonly GossipNode[]; readonly healthScore: number };
@@ -28,21 +28,9 @@ export function memberlistRoutes({ member, store }: MemberlistView, clock: Clock
       `<li>Members: ${nodes.length}</li></ul>` +
       `<h2>KV Store</h2>${renderTable(["Key", "Codec"], keys)}` +
       `<h2>Memberlist Cluster Members</h2>${renderTable(["Name", "Address", "State", "Incarnation"], members)}`;
-    return new Response(
-      `<!DOCTYPE html><html><head><meta charset="UTF-8"><title>Memberlist Status</title></head><body>${body}</body></html>\n`,
-      { headers: STATUS_PAGE_HEADERS },
-    );
+    return htmlResponse(body, "Memberlist Status");
   };
-  return [
-    route(["GET"], "/memberlist", page, {
-      anyMethod: true,
-      ...MEMBERSHIP_GROUP,
-      summary: "Memberlist status.",
-      responses: {
-        200: textResponseDoc("The status page, or a notice that memberlist is not used."),
-      },
-    }),
-  ];
+  return [route(["GET"], "/memberlist", page, MEMBERLIST_DOC)];
 }
 
 function renderTable(head: readonly string[], rows: readonly (readonly string[])[]): string {

@@ -48,6 +48,15 @@ export function ringRoutes({ rings = {}, clock }: Services, settings: HttpSettin
   }));
 }
 
+export const MEMBERLIST_DOC = {
+  anyMethod: true,
+  ...MEMBERSHIP_GROUP,
+  summary: "Memberlist status.",
+  responses: {
+    200: textResponseDoc("The status page, or a notice that memberlist is not used."),
+  },
+} as const;
+
 /** The fallback route of a process without memberlist. */
 export const NO_MEMBERLIST: Route = route(
   ["GET"],
@@ -56,14 +65,7 @@ export const NO_MEMBERLIST: Route = route(
     new Response("This instance doesn't use memberlist.", {
       headers: { "Content-Type": "text/plain; charset=utf-8" },
     }),
-  {
-    anyMethod: true,
-    ...MEMBERSHIP_GROUP,
-    summary: "Memberlist status.",
-    responses: {
-      200: textResponseDoc("The status page, or a notice that memberlist is not used."),
-    },
-  },
+  MEMBERLIST_DOC,
 );
 
 function unusedRingResponse(reason: string): Response {
@@ -85,9 +87,9 @@ async function statusResponse(ring: RingView, request: Request, nowMs: number): 
   return htmlResponse(renderMembers(members, { canForget, withTokens, nowMs }));
 }
 
-function htmlResponse(body: string): Response {
+export function htmlResponse(body: string, title = "Ring Status"): Response {
   return new Response(
-    `<!DOCTYPE html><html><head><meta charset="UTF-8"><title>Ring Status</title></head><body>${body}</body></html>\n`,
+    `<!DOCTYPE html><html><head><meta charset="UTF-8"><title>${title}</title></head><body>${body}</body></html>\n`,
     { headers: STATUS_PAGE_HEADERS },
   );
 }
