@@ -8,7 +8,7 @@
 import type { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
-import { assert, Corrupt } from "../../model/errors.ts";
+import { Bug, Corrupt } from "../../model/errors.ts";
 import type { ChunkColumns } from "./chunk-columns.ts";
 import {
   CHUNKS_PER_PAGE,
@@ -230,6 +230,7 @@ function readVarint(cursor: ByteCursor): number {
 }
 
 function writeVarint(out: ByteWriter, value: number): void {
-  assert(Number.isSafeInteger(2 * value), `a time or difference of ${value} ms`);
+  // `assert` would format its message for every chunk.
+  if (!Number.isSafeInteger(2 * value)) throw new Bug(`a time or difference of ${value} ms`);
   out.uvarint(value < 0 ? -2 * value - 1 : 2 * value);
 }
