@@ -176,6 +176,8 @@ async function readBytes(
     reserveBody?.(piece.length);
     pieces.push(piece);
   }
+  // A single piece may be a view of a buffer that the runtime owns.
+  if (pieces.length === 1) return new Uint8Array(pieces[0]!);
   return concatBytes(pieces, size) as Uint8Array<ArrayBuffer>;
 }
 
