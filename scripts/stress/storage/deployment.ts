@@ -248,6 +248,7 @@ export class Deployment {
     diskCacheHits: 0,
     packedAtOnce: 0,
   };
+  #isPackingSlow = true;
   readonly #packing = new Set<SimProcess>();
   readonly usage = new FeatureUsage();
   // Called whenever a server has started or restarted.
@@ -358,6 +359,8 @@ export class Deployment {
 
   /** Repeats `lokits compact`, without failed requests or kills, until a pass has finished. */
   async compactReliably(indexPrefix = INDEX_PREFIX): Promise<void> {
+    // A server whose passes follow each other without a pause would leave the command no turn.
+    this.#isPackingSlow = false;
     for (let attempt = 0; attempt < 60; attempt++) {
       const process = new SimProcess(this.#env, "compact");
       process.faults = NO_FAULTS;
@@ -492,7 +495,7 @@ export class Deployment {
     const { packingMs } = this.#setup;
     const compress: Codecs["compress"] = (encoding, bytes, options) => {
       const compressed = CODECS.compress(encoding, bytes, options);
-      if (!options?.hard || packingMs === 0) return compressed;
+      if (!options?.hard || packingMs === 0 || !this.#isPackingSlow) return compressed;
       if ([...this.#packing].some((other) => other !== process && other.isAlive))
         this.counts.packedAtOnce++;
       this.#packing.add(process);
