@@ -454,17 +454,18 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     };
     const cluster = await testbed.cluster(names, settings, "spread.minBytes=0");
     const url = cluster.url("all-0");
+    // On a busy machine, any push may take longer than `remote_timeout`.
     await eventually(() => push(url, timeSlice(streams, 0, 0.3)));
     await flush(url);
-    await push(url, timeSlice(streams, 0.3, 0.6));
+    await eventually(() => push(url, timeSlice(streams, 0.3, 0.6)));
     for (const name of names) await cluster.restart(name, "SIGTERM");
     await eventually(() => push(url, timeSlice(streams, 0.6, 0.7)));
     await cluster.restart("all-1", "SIGKILL", async () => {
-      await push(url, timeSlice(streams, 0.7, 0.8));
+      await eventually(() => push(url, timeSlice(streams, 0.7, 0.8)));
       // The distributor stops retrying after `remote_timeout`.
       await sleep(2500);
     });
-    await push(url, timeSlice(streams, 0.8, 1));
+    await eventually(() => push(url, timeSlice(streams, 0.8, 1)));
     await testbed.requestDeletions(url);
     return {
       ...queryOnce({ url }),
