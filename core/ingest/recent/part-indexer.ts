@@ -52,6 +52,12 @@ export interface PartIndexerDeps extends Omit<RecentLinesDeps, "holder"> {
   readonly whenWritten?: () => Promise<void> | undefined;
 }
 
+interface Layout extends Omit<BuiltPartIndex, "segment" | "tables"> {
+  /** The size of the segment, which the tables follow. */
+  readonly size: number;
+  readonly totalBytes: number;
+}
+
 export class PartIndexer {
   readonly #lines: RecentLines;
   readonly #deps: PartIndexerDeps;
@@ -183,23 +189,28 @@ export class PartIndexer {
       buildPartIndex(task, codecs, () => pacer.step()));
     if (part.isInMemory) await this.#deps.whenWritten?.();
     const { content } = part;
+    const { segment, tables, ...description } = built;
+    const layout = {
+      ...description,
+      size: segment.length,
+      totalBytes: segment.length + tables.length,
+    };
     if (content instanceof Uint8Array) {
-      const size = built.segment.length + built.tables.length;
-      if (!this.#memory.tryReserveOptional(size)) throw new Error("memory is short");
-      return await this.#open(part, built, undefined);
+      if (!this.#memory.tryReserveOptional(layout.totalBytes)) throw new Error("memory is short");
+      return await this.#open(part, layout, createReader(built), false);
     }
     const path = part.path + INDEX_SUFFIX;
     await content.remove(path);
     const file = await content.append(path, { isScratch: true });
     try {
-      await file.write(built.segment);
-      await file.write(built.tables);
+      await file.write(segment);
+      await file.write(tables);
     } finally {
       await file.close();
     }
     // The part's files may have been removed meanwhile, and this one may have deleted text.
     if (!this.#lines.parts.includes(part)) return void (await content.remove(path));
-    return await this.#open(part, built, content);
+    return await this.#open(part, layout, createFileReader(content, path), true);
   }
 
   /** Returns the keys of the chunks to index. The others note that the part's index lacks them. */
@@ -216,18 +227,20 @@ export class PartIndexer {
     return Float64Array.from(keys);
   }
 
-  async #open(part: Part, built: BuiltPartIndex, disk: WalDisk | undefined): Promise<PartIndex> {
-    const size = built.segment.length;
-    const totalBytes = size + built.tables.length;
-    const read = disk ? createFileReader(disk, part.path + INDEX_SUFFIX) : createReader(built);
+  /**
+   * It must not be given the bytes of the index. On Bun, a function that is created inside an async
+   * function keeps all arguments of that call alive, and those below live as long as the part.
+   */
+  async #open(part: Part, layout: Layout, read: ReadRange, isOnDisk: boolean): Promise<PartIndex> {
+    const { size, totalBytes, footerSize } = layout;
     const onDamage = () => {
       if (part.index?.groups === groups) part.index = undefined;
     };
-    const source = { id: `part ${this.#builds++}`, size, footerSize: built.footerSize, read };
+    const source = { id: `part ${this.#builds++}`, size, footerSize, read };
     const options = { codecs: this.#deps.codecs, cache: this.#cache, onDamage };
     const segment = await openSegment({ ...source, ...options }, { stats: newScanStats() });
     const groups = new Map<string, IndexedGroup[]>();
-    for (const [number, { tenant, table, runCount, ...bounds }] of built.groups.entries()) {
+    for (const [number, { tenant, table, runCount, ...bounds }] of layout.groups.entries()) {
       const load = async () => {
         const stored = await read(size + table.start, table.end - table.start);
         return { value: decodeRunTable(stored, runCount), bytes: 16 * runCount };
@@ -241,8 +254,8 @@ export class PartIndexer {
         listRuns: (access) => segment.sections.loadCached(`runs ${number}`, access, load),
       });
     }
-    const memoryBytes = segment.memoryBytes + (disk ? 0 : totalBytes);
-    return { groups, memoryBytes, fileBytes: disk ? totalBytes : 0 };
+    const memoryBytes = segment.memoryBytes + (isOnDisk ? 0 : totalBytes);
+    return { groups, memoryBytes, fileBytes: isOnDisk ? totalBytes : 0 };
   }
 
   #report(): void {

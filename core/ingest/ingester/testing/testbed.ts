@@ -16,6 +16,7 @@ import { SimDisk } from "../../../sim/disk.ts";
 import type { Fault } from "../../../sim/faults.ts";
 import { SIM_SCHEMA } from "../../../sim/schema.ts";
 import { MemoryObjectStore } from "../../../sim/store.ts";
+import type { OffloadIndexing } from "../../../storage/part/part-index.ts";
 import { Bucket } from "../../../storage/store/bucket.ts";
 import { decodeEncodedBlock } from "../../../storage/store/open-span.ts";
 import { IdentityFile } from "../../../storage/wal/identity-file.ts";
@@ -38,6 +39,7 @@ export class Testbed {
   indexedLines = 0;
   /** The number of lines that they have decompressed from stored chunks. */
   storedLines = 0;
+  offloadIndexing: OffloadIndexing | undefined;
   #querier!: Querier;
   readonly #settings: IngesterSettings;
 
@@ -60,6 +62,7 @@ export class Testbed {
       settings: this.#settings,
       meter: NOOP_METER,
       indexMemory,
+      offloadIndexing: this.offloadIndexing,
     });
     this.lifecycle = new IngesterLifecycle(this.ingester, bucket, disk, identity);
     const sources = [new IngesterSource(this.ingester), bucket.source];
