@@ -1,7 +1,7 @@
 /** Tests how the replicas of a cluster divide the work of indexing, storing and querying. */
 
 import assert from "node:assert/strict";
-import { afterEach, beforeEach, test } from "node:test";
+import { createTestWithFastPaths } from "../../../fixtures/fast-paths.ts";
 import { byKey } from "../../ingest/recent/planned-chunk.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { configureFastPaths, takeFastPathUses } from "../../model/fast-paths.ts";
@@ -13,8 +13,7 @@ import { Pods, STREAMS } from "./testing/pods.ts";
 import { AMPLE_BUDGET_BYTES } from "./testing/sim-server.ts";
 
 // These tenants would otherwise have a single owner.
-beforeEach(() => configureFastPaths("smallTenants=off"));
-afterEach(() => configureFastPaths(""));
+const test = createTestWithFastPaths("smallTenants=off");
 
 const sum = (counts: readonly number[]) => counts.reduce((total, count) => total + count, 0);
 

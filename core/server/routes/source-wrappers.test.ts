@@ -4,7 +4,7 @@
  */
 
 import assert from "node:assert/strict";
-import { afterEach, beforeEach, test } from "node:test";
+import { createTestWithFastPaths } from "../../../fixtures/fast-paths.ts";
 import { Ingester } from "../../ingest/ingester/ingester.ts";
 import { ReplayedSource } from "../../ingest/ingester/replayed-source.ts";
 import { IngesterSource } from "../../ingest/ingester/source.ts";
@@ -12,7 +12,6 @@ import { portableSearch as search } from "../../lib/bytes/search.ts";
 import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
 import { createLabels, labelValue } from "../../lib/labels/labels.ts";
 import type { StreamId } from "../../model/block.ts";
-import { configureFastPaths } from "../../model/fast-paths.ts";
 import type { Labels } from "../../model/labels.ts";
 import { SINGLE_TENANT as tenant } from "../../model/tenant.ts";
 import { nsToMs } from "../../model/time.ts";
@@ -82,8 +81,7 @@ const FULL_LIST_HINTS = Object.keys(ALL_HINTS).filter(
   (name) => name !== "onUnlisted",
 ) as (keyof ReadHints)[];
 
-beforeEach(() => configureFastPaths("unlistedStreams.minStreams=1"));
-afterEach(() => configureFastPaths(""));
+const test = createTestWithFastPaths("unlistedStreams.minStreams=1");
 
 const clock = new SimClock(EPOCH + 120n * SECOND, 0);
 const stored = await createReplicaCluster([{ entries: ENTRIES, flushes: [ENTRIES.length] }]);
