@@ -22,16 +22,29 @@ test("delete requests and rules are refused while the store is not mounted", asy
           return [response.status, /confirm_store/.test(await response.text())];
         }),
       );
+    // The server writes to the store in the background, which would create the missing folder again.
+    const whilePaused = async (swap: () => Promise<void>) => {
+      server.child.kill("SIGSTOP");
+      try {
+        await swap();
+      } finally {
+        server.child.kill("SIGCONT");
+      }
+    };
     try {
       await fetch(`${server.url}/ingester/confirm_store`, { method: "POST" });
-      await rename(chunks, `${chunks}-away`);
-      await mkdir(chunks);
+      await whilePaused(async () => {
+        await rename(chunks, `${chunks}-away`);
+        await mkdir(chunks, { recursive: true });
+      });
       assert.deepEqual(await change(), [
         [503, true],
         [503, true],
       ]);
-      await rm(chunks, { recursive: true });
-      await rename(`${chunks}-away`, chunks);
+      await whilePaused(async () => {
+        await rm(chunks, { recursive: true, maxRetries: 3 });
+        await rename(`${chunks}-away`, chunks);
+      });
       assert.deepEqual(await change(), [
         [204, false],
         [202, false],

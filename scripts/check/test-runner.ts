@@ -131,7 +131,8 @@ export function summarizeFailedTests(output: string): string[] {
     if (line.startsWith("(fail)"))
       summaries.push([line, ...errorLines.slice(0, ERROR_LINES)].join("\n  "));
     if (/^\((pass|fail)\)/.test(line)) errorLines = [];
-    else if (errorLines.length > 0 || /^(error|\w*Error): /.test(line)) errorLines.push(line);
+    else if (errorLines.length > 0 || /^(error|\w*Error|E[A-Z]+): /.test(line))
+      errorLines.push(line);
   }
   return summaries;
 }
