@@ -10,6 +10,7 @@ import type { Clock } from "../../ports/clock.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
 import { PARTS_FOLDER } from "../../storage/wal/layout.ts";
 import { writeSyncedFile } from "../../storage/wal/small-files.ts";
+import { INDEX_SUFFIX } from "../recent/part-keeper.ts";
 
 const ATTEMPTS = 12;
 const RETRY_MS = 5000;
@@ -40,7 +41,9 @@ export function detectBadSectors(disk: WalDisk, deps: BadSectorDeps): WalDisk {
   const guard = <T>(path: string, read: () => Promise<T>, waits = mustWait()): Promise<T> =>
     read().catch(async (error) => {
       if (!path.startsWith(`${PARTS_FOLDER}/`) || !isMediumError(error)) throw error;
-      if (damaged.has(path)) throw new Corrupt("the disk cannot read it", { cause: error });
+      // An index is not worth the wait, because it can be built again.
+      if (damaged.has(path) || path.endsWith(INDEX_SUFFIX))
+        throw new Corrupt("the disk cannot read it", { cause: error });
       const checked = getOrInsert(checks, path, () =>
         check(path, read)
           .catch(() => {})

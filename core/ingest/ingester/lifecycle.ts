@@ -126,6 +126,7 @@ export class IngesterLifecycle {
       await this.#disk.remove(SPILL_FOLDER);
       await this.#replay(recovery, this.#disk);
       await this.losses?.start(this.wasWalDamaged);
+      await this.#ingester.indexer?.restore(this.#disk);
       await this.#ingester.parts.removeUnlistedFiles();
       await this.#openWal(this.#disk);
       // The next start would take the same damage for a new loss, which reaches up to that start.

@@ -13,6 +13,7 @@ import { Random } from "../../sim/random.ts";
 import { decodeSection } from "../../storage/part/section.ts";
 import { LOWER, randomText } from "../../storage/segment/testing/random-text.ts";
 import { FORMAT_GUARD } from "../../storage/wal/layout.ts";
+import { writeSyncedFile } from "../../storage/wal/small-files.ts";
 import type { Part } from "../recent/part.ts";
 import { readChunks, SECOND, START, Testbed } from "./testing/testbed.ts";
 import { readWalLines } from "./wal-lines.ts";
@@ -209,6 +210,46 @@ test("a line that cannot be compared with an unreadable part stalls nothing, and
     assert.equal(await testbed.query("a", 'count_over_time({app=~".+"} [1h])'), again.length);
     await assertLines(testbed);
   }
+});
+
+const COUNT_QUERY = 'count_over_time({app=~".+"} [1h])';
+
+test("a start takes over the indexes of the parts, and removes those that it cannot use", async () => {
+  const testbed = await fill();
+  const [cut, unreadable, intact] = testbed.ingester.lines.parts.map(({ path }) => `${path}.index`);
+  testbed.disk.corrupt(cut!, (bytes) => bytes.slice(0, -1));
+  await testbed.restart("process", [{ op: "read", path: unreadable! }]);
+  const names = await testbed.disk.list("parts");
+  assert.deepEqual(
+    names.filter((name) => name.endsWith(".index")).map((name) => `parts/${name}`),
+    [intact],
+  );
+  assert.equal(await testbed.query("a", COUNT_QUERY), ENTRIES.length / 2);
+  assert.equal(testbed.indexedLines, 2);
+});
+
+test("a chunk that an index lacks is read as text, if it returns after a crash", async () => {
+  const testbed = await new Testbed().start();
+  for (const app of ["stored", "kept"]) await testbed.push("a", app, [[START + SECOND, app]]);
+  await testbed.ingester.seal();
+  const { chunks } = testbed.ingester.lines;
+  for (const { key, stream } of chunks.values())
+    if (stream.labelText.includes("stored")) chunks.delete(key);
+  testbed.ingester.indexer!.noteQuery(checkTenant("a"));
+  await testbed.ingester.indexer!.update();
+  await testbed.restart("process");
+  assert.ok(testbed.ingester.lines.parts[0]!.index !== undefined);
+  assert.equal(await testbed.query("a", COUNT_QUERY), 2);
+});
+
+test("a part never gets the index that an earlier one of its name has left", async () => {
+  const testbed = await fill();
+  const index = (await testbed.readFiles()).get("parts/00000000.0.index")!;
+  await writeSyncedFile(testbed.disk, "parts/00000003.0.index", index);
+  await testbed.ingester.seal();
+  await testbed.restart("process");
+  assert.equal(testbed.ingester.lines.parts[3]!.index, undefined);
+  assert.equal(await testbed.query("a", COUNT_QUERY), ENTRIES.length / 2);
 });
 
 test("an ingester starts on a full disk, answers queries, and frees the disk by a flush", async () => {

@@ -1,6 +1,6 @@
 /**
  * Gives the parts their indexes, in the background. An index is optional: it is not synced, it is built
- * again after a start, and a query reads the text of whatever it lacks.
+ * again if it is damaged, and a query reads the text of whatever it lacks.
  */
 
 import { type CacheRegion, MemoryCache } from "../../lib/cache/cache.ts";
@@ -15,13 +15,18 @@ import { msToNs, startOfMs } from "../../model/time.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { IndexedGroup } from "../../ports/log-source.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
-import type { ReadRange } from "../../storage/part/directory.ts";
+import {
+  encodeIndexTrailer,
+  type IndexLayout,
+  readIndexTrailer,
+} from "../../storage/part/index-trailer.ts";
 import {
   type BuiltPartIndex,
   buildPartIndex,
   decodeRunTable,
   type OffloadIndexing,
 } from "../../storage/part/part-index.ts";
+import type { ReadRange } from "../../storage/part/section.ts";
 import { openSegment } from "../../storage/segment/reader.ts";
 import { MAX_SPAN_MS } from "../../storage/segment/timestamps.ts";
 import { type Part, type PartIndex, readFileRange } from "./part.ts";
@@ -52,12 +57,6 @@ export interface PartIndexerDeps extends Omit<RecentLinesDeps, "holder"> {
   readonly whenWritten?: () => Promise<void> | undefined;
 }
 
-interface Layout extends Omit<BuiltPartIndex, "segment" | "tables"> {
-  /** The size of the segment, which the tables follow. */
-  readonly size: number;
-  readonly totalBytes: number;
-}
-
 export class PartIndexer {
   readonly #lines: RecentLines;
   readonly #deps: PartIndexerDeps;
@@ -80,6 +79,23 @@ export class PartIndexer {
     const maxBytes = Math.min(MAX_CACHE_BYTES, CACHE_FRACTION * memory.maxBytes);
     this.#cache = cache.region("live_segments", { maxBytes });
     memory.onReclaim(() => this.#drop(({ fileBytes }) => fileBytes === 0));
+  }
+
+  /** Opens the indexes that an earlier process has left. Call it once, before any query. */
+  async restore(disk: WalDisk): Promise<void> {
+    for (const part of this.#lines.parts) {
+      const path = part.path + INDEX_SUFFIX;
+      const read = createFileReader(disk, path);
+      try {
+        const fileBytes = await disk.size(path);
+        const { layout, omittedKeys } = await readIndexTrailer(read, fileBytes);
+        this.#noteOmitted(part, omittedKeys);
+        part.index = await this.#open(part, layout, read, { fileBytes, memoryBytes: 0 });
+      } catch {
+        // The part had no index yet, or a crash has cut it off. It gets a new one.
+      }
+    }
+    this.#report();
   }
 
   noteQuery(tenant: Tenant): void {
@@ -179,7 +195,8 @@ export class PartIndexer {
   async #build(part: Part): Promise<PartIndex | undefined> {
     const { offloadIndexing, codecs, clock } = this.#deps;
     const { directory } = part;
-    const keys = await this.#selectChunks(part);
+    const { keys, omittedKeys } = await this.#selectChunks(part);
+    this.#noteOmitted(part, omittedKeys);
     if (keys.length === 0) return undefined;
     const isDisposable = !part.isInMemory;
     const bytes = await part.read({ start: 0, end: directory.frames.offsets.at(-1)! });
@@ -189,50 +206,68 @@ export class PartIndexer {
       buildPartIndex(task, codecs, () => pacer.step()));
     if (part.isInMemory) await this.#deps.whenWritten?.();
     const { content } = part;
-    const { segment, tables, ...description } = built;
-    const layout = {
-      ...description,
-      size: segment.length,
-      totalBytes: segment.length + tables.length,
-    };
+    const { segment, tables, footerSize, groups } = built;
+    const layout = { segmentSize: segment.length, footerSize, groups };
+    const size = segment.length + tables.length;
     if (content instanceof Uint8Array) {
-      if (!this.#memory.tryReserveOptional(layout.totalBytes)) throw new Error("memory is short");
-      return await this.#open(part, layout, createReader(built), false);
+      if (!this.#memory.tryReserveOptional(size)) throw new Error("memory is short");
+      return await this.#open(part, layout, createReader(built), {
+        fileBytes: 0,
+        memoryBytes: size,
+      });
     }
+    const trailer = encodeIndexTrailer({ layout, omittedKeys });
     const path = part.path + INDEX_SUFFIX;
     await content.remove(path);
     const file = await content.append(path, { isScratch: true });
     try {
       await file.write(segment);
       await file.write(tables);
+      await file.write(trailer);
     } finally {
       await file.close();
     }
     // The part's files may have been removed meanwhile, and this one may have deleted text.
     if (!this.#lines.parts.includes(part)) return void (await content.remove(path));
-    return await this.#open(part, layout, createFileReader(content, path), true);
+    const sizes = { fileBytes: size + trailer.length, memoryBytes: 0 };
+    return await this.#open(part, layout, createFileReader(content, path), sizes);
   }
 
-  /** Returns the keys of the chunks to index. The others note that the part's index lacks them. */
-  async #selectChunks(part: Part): Promise<Float64Array> {
+  /** Divides the part's chunks into those to index and the others. */
+  async #selectChunks(part: Part): Promise<{ keys: Float64Array; omittedKeys: number[] }> {
     const { lastMs } = part.directory.frames;
     const oldestMs = lastMs.reduce((a, b) => Math.max(a, b)) - MAX_SPAN_MS / 2;
     const keys: number[] = [];
+    const omittedKeys: number[] = [];
     for (const { key } of await part.readShares()) {
       const chunk = this.#lines.chunks.get(key);
-      if (chunk === undefined) continue;
-      if (chunk.firstMs >= oldestMs && this.#deps.isWanted(chunk)) keys.push(key);
-      else chunk.firstIndexedPart = Math.max(chunk.firstIndexedPart, part.number + 1);
+      // A chunk that is stored by now returns after a crash, if the last checkpoint still lists it.
+      if (chunk && chunk.firstMs >= oldestMs && this.#deps.isWanted(chunk)) keys.push(key);
+      else omittedKeys.push(key);
     }
-    return Float64Array.from(keys);
+    return { keys: Float64Array.from(keys), omittedKeys };
+  }
+
+  /** Makes queries read the text of these chunks, up to and including the part. */
+  #noteOmitted({ number }: Part, keys: readonly number[]): void {
+    for (const key of keys) {
+      const chunk = this.#lines.chunks.get(key);
+      if (chunk !== undefined)
+        chunk.firstIndexedPart = Math.max(chunk.firstIndexedPart, number + 1);
+    }
   }
 
   /**
    * It must not be given the bytes of the index. On Bun, a function that is created inside an async
    * function keeps all arguments of that call alive, and those below live as long as the part.
    */
-  async #open(part: Part, layout: Layout, read: ReadRange, isOnDisk: boolean): Promise<PartIndex> {
-    const { size, totalBytes, footerSize } = layout;
+  async #open(
+    part: Part,
+    layout: IndexLayout,
+    read: ReadRange,
+    { fileBytes, memoryBytes }: Omit<PartIndex, "groups">,
+  ): Promise<PartIndex> {
+    const { segmentSize: size, footerSize } = layout;
     const onDamage = () => {
       if (part.index?.groups === groups) part.index = undefined;
     };
@@ -254,8 +289,7 @@ export class PartIndexer {
         listRuns: (access) => segment.sections.loadCached(`runs ${number}`, access, load),
       });
     }
-    const memoryBytes = segment.memoryBytes + (isOnDisk ? 0 : totalBytes);
-    return { groups, memoryBytes, fileBytes: isOnDisk ? totalBytes : 0 };
+    return { groups, fileBytes, memoryBytes: memoryBytes + segment.memoryBytes };
   }
 
   #report(): void {

@@ -118,11 +118,12 @@ export class PartKeeper {
     await this.removeRetired(needsSpace);
   }
 
-  /** Removes the files that no checkpoint lists. Call it only while no query runs. */
+  /** Removes the parts that no checkpoint lists, and unused indexes. Call it only while no query runs. */
   async removeUnlistedFiles(): Promise<void> {
     const { disk } = this;
     const listed = [...this.#lines.parts, ...this.#retired.keys()].filter((part) => part.isListed);
     const paths = new Set(listed.map(({ path }) => path));
+    for (const { path, index } of listed) if (index !== undefined) paths.add(path + INDEX_SUFFIX);
     for (const name of (await disk?.list(PARTS_FOLDER)) ?? [])
       if (!paths.has(`${PARTS_FOLDER}/${name}`)) await disk!.remove(`${PARTS_FOLDER}/${name}`);
   }
@@ -225,7 +226,9 @@ export class PartKeeper {
     const { content } = part;
     if (disk === undefined || !(content instanceof Uint8Array)) return;
     try {
-      // An earlier attempt, or an earlier process, may have left the file behind.
+      // An earlier attempt, or an earlier process, may have left files behind. A later start would
+      // take such an index for that of this part.
+      await disk.remove(part.path + INDEX_SUFFIX);
       await disk.remove(part.path);
       await writeSyncedFile(disk, part.path, content);
     } catch (error) {

@@ -4,17 +4,14 @@
  * ../wal/FORMAT.md describes the layout.
  */
 
-import { toDataView } from "../../lib/bytes/copy.ts";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
-import { Corrupt } from "../../model/errors.ts";
 import { PARTS_FOLDER } from "../wal/layout.ts";
 import type { PartId } from "../wal/manifest.ts";
-import { decodeSection, type Extent, writeSection } from "./section.ts";
+import { type Extent, type ReadRange, readLastSection, writeLastSection } from "./section.ts";
 
 /** "LKP" and the version of the format. */
 const MAGIC = 0x4c4b5001;
-const TRAILER_SIZE = 8;
 
 /** The frames of a part, as columns. */
 export interface Frames {
@@ -52,8 +49,6 @@ export interface ChunkShare {
   readonly maxTime: bigint;
 }
 
-export type ReadRange = (offset: number, size: number) => Promise<Uint8Array>;
-
 export function partPath({ number, generation }: PartId): string {
   return `${PARTS_FOLDER}/${String(number).padStart(8, "0")}.${generation}`;
 }
@@ -83,18 +78,12 @@ export function writeDirectory(file: ByteWriter, { frames, tenants, rowBytes }: 
     out.string(tenant);
     for (const value of [endFrame, shares.start, shares.end, declarations.end]) out.uvarint(value);
   }
-  const { start, end } = writeSection(file, out.view());
-  file.u32(end - start);
-  file.u32(MAGIC);
+  writeLastSection(file, out.view(), MAGIC);
 }
 
 /** Throws Corrupt. */
 export async function readDirectory(read: ReadRange, size: number): Promise<Directory> {
-  if (size < TRAILER_SIZE) throw new Corrupt("it is missing or cut off");
-  const trailer = toDataView(await read(size - TRAILER_SIZE, TRAILER_SIZE));
-  const start = size - TRAILER_SIZE - trailer.getUint32(0);
-  if (start < 0 || trailer.getUint32(4) !== MAGIC) throw new Corrupt("its end is damaged");
-  const cursor = new ByteCursor(decodeSection(await read(start, size - TRAILER_SIZE - start)));
+  const cursor = new ByteCursor(await readLastSection(read, size, MAGIC));
   const rowBytes = cursor.uvarint();
   const frames = createFrames();
   for (let left = cursor.uvarint(); left > 0; left--) {

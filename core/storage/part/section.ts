@@ -8,6 +8,9 @@ import { Corrupt } from "../../model/errors.ts";
 import { MAX_RECORD_SIZE } from "../wal/layout.ts";
 
 const CHECKSUM_SIZE = 4;
+const TRAILER_SIZE = 8;
+
+export type ReadRange = (offset: number, size: number) => Promise<Uint8Array>;
 
 /** A byte range of a file. */
 export interface Extent {
@@ -32,6 +35,26 @@ export function decodeSection(
   if (end <= 0 || toDataView(stored).getUint32(end) !== crc32c(stored, 0, end))
     throw new Corrupt("a checksum is wrong");
   return snappyDecodeBlock(stored.subarray(0, end), MAX_RECORD_SIZE, allocate);
+}
+
+/** Ends a file with a section, its size and a number that names the format. */
+export function writeLastSection(out: ByteWriter, plain: Uint8Array, magic: number): void {
+  const { start, end } = writeSection(out, plain);
+  out.u32(end - start);
+  out.u32(magic);
+}
+
+/** `size` is that of the file. Throws Corrupt. */
+export async function readLastSection(
+  read: ReadRange,
+  size: number,
+  magic: number,
+): Promise<Uint8Array> {
+  if (size < TRAILER_SIZE) throw new Corrupt("it is missing or cut off");
+  const trailer = toDataView(await read(size - TRAILER_SIZE, TRAILER_SIZE));
+  const start = size - TRAILER_SIZE - trailer.getUint32(0);
+  if (start < 0 || trailer.getUint32(4) !== magic) throw new Corrupt("its end is damaged");
+  return decodeSection(await read(start, size - TRAILER_SIZE - start));
 }
 
 /** Returns an `allocate` for sections that are used one at a time. */
