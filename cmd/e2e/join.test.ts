@@ -46,7 +46,7 @@ test("doctor names how members differ, and a member does not start alone beside 
       `{auth_enabled: false, schema_config: {configs: [${period}]},
         common: {instance_addr: 127.0.0.1, replication_factor: 2, storage: {filesystem: {chunks_directory: elsewhere, rules_directory: rules}}}}`,
     );
-    const port = await freePorts(4);
+    const port = await freePorts(7);
     const start = (n: number, ...flags: string[]) =>
       startServer(
         [
@@ -79,6 +79,17 @@ test("doctor names how members differ, and a member does not start alone beside 
         "rules: none .*; 1 group",
       ])
         assert.match(stdout, new RegExp(`^error .*the members differ in ${text}`, "m"));
+
+      // Its heartbeat is still recent, so the ring takes it for active.
+      const killed = await start(4, "--store=bucket", "--retention=30d");
+      const third = `127.0.0.1:${port + 6}`;
+      await until("the third member answers", async () =>
+        (await doctor()).stdout.includes(` ${third}`),
+      ).finally(() => killed.stop("SIGKILL"));
+      assert.match(
+        (await doctor()).stdout,
+        new RegExp(`^error .*the member ${third} does not answer`, "m"),
+      );
 
       await servers[0].stop();
       const startAlone = () => startServer(["--data-dir=data-0", "--store=bucket"], { cwd });

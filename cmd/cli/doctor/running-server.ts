@@ -163,9 +163,16 @@ async function checkRing(client: Client, signal: AbortSignal): Promise<ProbeResu
 
 function compareMembers(members: readonly MemberFacts[]): ProbeResult[] {
   const results: ProbeResult[] = [];
-  const answers = members.flatMap(({ address, facts, error }) => {
-    if (error !== undefined)
-      results.push(warning(`${address} is not compared: ${error}`, "check or upgrade that member"));
+  const answers = members.flatMap(({ address, facts, error, isDown }) => {
+    if (isDown)
+      results.push(
+        failure(
+          `the member ${address} does not answer: ${error}`,
+          "start it, or check its log and the network to its gRPC port",
+        ),
+      );
+    else if (error !== undefined)
+      results.push(warning(`${address} is not compared: ${error}`, "upgrade that member"));
     return facts.map((fact) => ({ ...fact, address }));
   });
   const equal: string[] = [];

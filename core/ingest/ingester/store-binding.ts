@@ -25,7 +25,7 @@ import type { IdentityFile, RecordedStore } from "../../storage/wal/identity-fil
 
 export const STORE_MISMATCH = {
   message: "the store is empty or not the one that this server used before",
-  fix: "mount or configure the right store, or confirm the move with POST /ingester/confirm_store",
+  fix: "mount or configure the right store, copy the logs to this one with lokits compact migrate, or start afresh with POST /ingester/confirm_store",
 };
 const MISMATCH_MESSAGE = `${STORE_MISMATCH.message}, so stored lines may be missing and new ones are not flushed: ${STORE_MISMATCH.fix}`;
 const MISMATCH_METRIC = "lokits_ingester_store_mismatch";

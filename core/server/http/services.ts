@@ -175,6 +175,7 @@ export interface MemberFacts {
   readonly address: string;
   readonly facts: readonly { readonly name: string; readonly value: string }[];
   readonly error?: string;
+  readonly isDown?: boolean;
 }
 
 export interface RingMember {

@@ -3,6 +3,7 @@
 import { callUnary, handleUnary } from "../../cluster/rpc/call.ts";
 import { asTenant } from "../../cluster/rpc/call-metadata.ts";
 import { MEMBER } from "../../cluster/rpc/methods.ts";
+import { isUnimplemented } from "../../cluster/rpc/status.ts";
 import { printPromDuration } from "../../lib/go/duration.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
@@ -56,7 +57,9 @@ export async function collectMemberFacts({ rings, peers }: ClusterAccess): Promi
         const peer = peers.getPeer(address, id);
         return { address, ...(await callUnary(peer, MEMBER.describe, {}, options)) };
       } catch (error) {
-        return { address, facts: [], error: (error as Error).message };
+        // Loki lacks this call, but it is up.
+        const isDown = !isUnimplemented(error);
+        return { address, facts: [], error: (error as Error).message, isDown };
       }
     }),
   );
