@@ -136,16 +136,25 @@ export const GLOBAL_ARGS: ArgsDef = {
   memprofile: { type: "string", description: "Not supported; use bun --heap-prof" },
 };
 
+/** The flags of each way to authenticate. Only one way may be used. */
+const CREDENTIAL_FLAGS = [["username", "password"], ["bearer-token"], ["bearer-token-file"]];
+
+/** Credentials on the command line replace those of another kind in the environment. */
+function readCredential(flags: Flags, name: string): string | undefined {
+  const passed = CREDENTIAL_FLAGS.filter((names) => names.some((flag) => flags.wasPassed(flag)));
+  return passed.length === 0 || passed.flat().includes(name) ? flags.text(name) : undefined;
+}
+
 export function parseClientOptions(flags: Flags): ClientOptions {
   return {
     address: flags.text("addr"),
     tenant: flags.text("org-id"),
     queryTags: flags.text("query-tags"),
     authHeader: flags.text("auth-header"),
-    username: flags.text("username"),
-    password: flags.text("password"),
-    bearerToken: flags.text("bearer-token"),
-    bearerTokenFile: flags.text("bearer-token-file"),
+    username: readCredential(flags, "username"),
+    password: readCredential(flags, "password"),
+    bearerToken: readCredential(flags, "bearer-token"),
+    bearerTokenFile: readCredential(flags, "bearer-token-file"),
     caFile: flags.text("ca-cert"),
     certFile: flags.text("cert"),
     keyFile: flags.text("key"),

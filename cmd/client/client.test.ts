@@ -147,6 +147,22 @@ test("Ctrl-C aborts a hanging request with exit code 130", async () => {
   );
 });
 
+test("credentials on the command line replace those of another kind in the environment", async () => {
+  await withFakeLoki(
+    () => Response.json(LABELS),
+    async (addrFlags, requests) => {
+      const run = (env: Record<string, string>, ...flags: string[]) =>
+        lokits(["labels", ...addrFlags, ...flags], { env });
+      await run({ LOKI_BEARER_TOKEN_FILE: "missing", LOKI_USERNAME: "ada" }, "--bearer-token=tok");
+      await run({ LOKI_BEARER_TOKEN: "tok", LOKI_PASSWORD: "pass" }, "--username=ada");
+      assert.deepEqual(
+        requests.map(({ headers }) => headers.get("authorization")),
+        ["Bearer tok", `Basic ${btoa("ada:pass")}`],
+      );
+    },
+  );
+});
+
 test("credentials come from flags or the URL and never appear on stderr", async () => {
   await withFakeLoki(
     () => Response.json(LABELS),

@@ -187,6 +187,7 @@ function openServers(flags: Flags) {
     ...flags,
     text: (name) => flags.text(rename(name)),
     list: (name) => flags.list(rename(name)),
+    wasPassed: (name) => flags.wasPassed(rename(name)),
   };
   const tenant = flags.text("reference-org-id") ?? flags.text("org-id");
   // A cached result would say nothing about the data or the speed.
