@@ -17,6 +17,8 @@ export interface Broadcast {
   readonly bytes: Uint8Array;
   /** Also sends it to every live member at once. Gossip alone misses one now and then. */
   readonly isUrgent?: boolean;
+  /** How much longer than usual it may wait for each round, so that it shares packets with others. */
+  readonly delayMs?: number;
 }
 
 interface QueuedBroadcast extends Broadcast {
@@ -35,11 +37,18 @@ const MAX_QUEUED_BROADCASTS = 4096;
 
 export function enqueueBroadcast(queue: Broadcasts, broadcast: Broadcast): Broadcasts {
   const others = queue.filter((older) => !replaces(broadcast, older));
-  const next = [...others, { ...broadcast, transmits: 0 }];
+  // It also carries the changes of those that it replaces.
+  const delayMs = findDelayMs([broadcast, ...queue.filter((older) => replaces(broadcast, older))]);
+  const next = [...others, { ...broadcast, delayMs, transmits: 0 }];
   if (next.length <= MAX_QUEUED_BROADCASTS) return next;
   const mostTransmits = Math.max(...next.map(({ transmits }) => transmits));
   const evictedIndex = next.findIndex(({ transmits }) => transmits === mostTransmits);
   return next.toSpliced(evictedIndex, 1);
+}
+
+/** Returns how long all of them may wait, which is Infinity if there are none. */
+export function findDelayMs(broadcasts: readonly Broadcast[]): number {
+  return Math.min(...broadcasts.map(({ delayMs = 0 }) => delayMs));
 }
 
 function replaces({ subject, entryIds }: Broadcast, older: Broadcast): boolean {

@@ -31,6 +31,8 @@ export interface GossipCodec<T> {
    * delta if it includes all of the queued delta's entries.
    */
   listEntryIds(value: T): ReadonlySet<string>;
+  /** Returns the `delayMs` of the change's broadcast. */
+  chooseDelayMs?(before: T, change: T): number;
 }
 
 interface Entry<T = unknown> {
@@ -154,7 +156,8 @@ export class KeyValueStore implements GossipApplication {
     const bytes = new Uint8Array(1 + pair.length);
     bytes[0] = MESSAGE_TYPE.user;
     bytes.set(pair, 1);
-    this.#broadcast({ subject: key, entryIds, bytes, isUrgent });
+    const delayMs = (current && codec.chooseDelayMs?.(current.value, change)) ?? 0;
+    this.#broadcast({ subject: key, entryIds, bytes, isUrgent, delayMs });
     for (const changed of [...this.#watchers]) changed(key);
     return true;
   }

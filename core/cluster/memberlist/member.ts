@@ -7,7 +7,7 @@ import type { Clock, Random } from "../../ports/clock.ts";
 import type { GossipTransport } from "../../ports/gossip-transport.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
-import type { Broadcast } from "./broadcasts.ts";
+import { type Broadcast, findDelayMs } from "./broadcasts.ts";
 import type { Envelope } from "./envelope.ts";
 import { decodePacket, encodePackets } from "./packet.ts";
 import { type PeerAddress, toDialAddress } from "./peer-address.ts";
@@ -124,7 +124,7 @@ export class GossipMember {
     this.#dispatch({ kind: "meta", meta });
   }
 
-  /** Waits until all queued broadcasts have been fully retransmitted, or the timeout passes. */
+  /** Waits until the broadcasts that may not wait are fully retransmitted, or the timeout passes. */
   async flushBroadcasts(timeoutMs: number): Promise<void> {
     const { clock } = this.#deps;
     const endMs = clock.ticksMs() + timeoutMs;
@@ -133,7 +133,7 @@ export class GossipMember {
       const hasAlivePeers = [...nodes.values()].some(
         ({ name, state }) => name !== this.#state.self && state === "alive",
       );
-      return hasAlivePeers && broadcasts.length + userBroadcasts.length > 0;
+      return hasAlivePeers && findDelayMs([...broadcasts, ...userBroadcasts]) === 0;
     };
     while (hasPending() && clock.ticksMs() < endMs) await clock.sleep(FLUSH_POLL_MS);
   }

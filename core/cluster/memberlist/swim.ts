@@ -13,7 +13,7 @@
 
 import { bytesEqual } from "../../lib/bytes/equal.ts";
 import type { Random } from "../../ports/clock.ts";
-import { enqueueBroadcast, retransmitLimit, takeBroadcasts } from "./broadcasts.ts";
+import { enqueueBroadcast, findDelayMs, retransmitLimit, takeBroadcasts } from "./broadcasts.ts";
 import {
   type Alive,
   encodeMessage,
@@ -133,8 +133,8 @@ export function nextDeadlineMs(state: GossipState): number {
   for (const { endMs } of relays.values()) times.push(endMs);
   for (const suspicion of suspicions.values()) times.push(suspicionDeadlineMs(suspicion));
   // A lone member has no one to gossip to.
-  if (nodes.size > 1 && broadcasts.length + userBroadcasts.length > 0)
-    times.push(state.nextGossipMs);
+  if (nodes.size > 1)
+    times.push(state.nextGossipMs + findDelayMs([...broadcasts, ...userBroadcasts]));
   return Math.min(...times);
 }
 

@@ -12,6 +12,13 @@ import type { InstanceDesc, RingDesc } from "./desc.ts";
 import { Listeners } from "./listeners.ts";
 import { mergeRings } from "./merge.ts";
 
+/** A merge keeps the array of unchanged tokens. */
+const STATUS_FIELDS = ["state", "address", "zone", "tokens", "isReadOnly"] as const;
+const DELAY_FRACTION = 0.4;
+const MAX_DELAY_MS = 2000;
+/** After a longer silence, a heartbeat is news. */
+const MAX_ROUTINE_PERIOD_MS = 30_000;
+
 /**
  * Creates the codec that encodes and merges gossiped rings. Tombstones are kept for
  * `leftTimeoutMs`.
@@ -27,7 +34,20 @@ export function ringCodec(clock: Clock, leftTimeoutMs: number): GossipCodec<Ring
       return { value, change: change.size === 0 ? undefined : change };
     },
     listEntryIds: (desc) => new Set(desc.keys()),
+    chooseDelayMs: (before, change) =>
+      Math.min(...Array.from(change, ([id, after]) => chooseDelayMs(before.get(id), after))),
   };
+}
+
+/**
+ * Loki's transport opens a connection for each packet, which is most of an idle member's CPU time.
+ * A mere heartbeat therefore waits for others, for a fraction of its period.
+ */
+function chooseDelayMs(before: InstanceDesc | undefined, after: InstanceDesc): number {
+  if (before === undefined || !STATUS_FIELDS.every((name) => before[name] === after[name]))
+    return 0;
+  const periodMs = 1000 * (after.heartbeatSeconds - before.heartbeatSeconds);
+  return periodMs > MAX_ROUTINE_PERIOD_MS ? 0 : Math.min(MAX_DELAY_MS, DELAY_FRACTION * periodMs);
 }
 
 export class GossipRingStore implements RingStore {
