@@ -7,20 +7,12 @@ import { ThreadPool } from "../../adapters/runtime/bun/thread-pool.ts";
 import { addFastPathUses, FAST_PATHS, type FastPathUses } from "../../core/model/fast-paths.ts";
 import type { TaskDeps } from "../../core/query/engine/exchange/run-task.ts";
 import { runTask } from "../../core/query/engine/exchange/run-task.ts";
-import { toSharedTask } from "../../core/query/engine/exchange/shared-task.ts";
+import { listOwnBuffers, toSharedTask } from "../../core/query/engine/exchange/shared-task.ts";
 import type { QueryTask, TaskResult, TaskWorkers } from "../../core/query/engine/exchange/tasks.ts";
 import { threadStartBytes } from "./thread-start-threshold.ts";
 import { canStartThreads, maxPoolThreads, threadProgram } from "./thread-support.ts";
 
 export type ThreadResult = TaskResult & { readonly fastPathUses: FastPathUses };
-
-/**
- * Returns the buffers to transfer to the thread without copying. A task that scans file text owns
- * its buffer, so transferring it is safe.
- */
-function transferList(task: QueryTask): readonly ArrayBuffer[] {
-  return task.kind === "text" ? [task.text.buffer as ArrayBuffer] : [];
-}
 
 /** Query threads run at a lower OS priority than the main thread, which serves requests. */
 const QUERY_NICENESS = 11;
@@ -37,7 +29,7 @@ export function queryWorkers(deps: TaskDeps): TaskWorkers {
     ? new ThreadPool<QueryTask, ThreadResult>({
         program: threadProgram("thread"),
         maxThreads: maxPoolThreads(),
-        getTransferList: transferList,
+        getTransferList: listOwnBuffers,
         prepareTask: toSharedTask,
         niceness: QUERY_NICENESS,
       })

@@ -36,6 +36,8 @@ const FRAMES_PER_PART = 2 ** 20;
  */
 const READ_ONCE = new Uint8Array(0);
 const MARK_BYTES = 200;
+/** A read of more frames of one part is a scan, which would only push the others out of the cache. */
+const MAX_CACHED_FRAMES = 16;
 
 export interface RowRequest {
   readonly chunk: PlannedChunk;
@@ -168,9 +170,9 @@ class BatchReader {
   }
 
   async readPart(part: Part): Promise<void> {
-    const { frameCache } = this.#view;
     const { offsets } = part.directory.frames;
     const frames = this.#listFrames(part);
+    const frameCache = frames.length <= MAX_CACHED_FRAMES ? this.#view.frameCache : undefined;
     let stored: Uint8Array | undefined;
     let storedStart = 0;
     // Freeing a read at once lets the next one have the same memory, which saves page faults.

@@ -20,6 +20,18 @@ export function toSharedTask(task: QueryTask): QueryTask {
   return { ...task, streams };
 }
 
+/** Returns the buffers that nothing but the task uses, so that they can be moved without a copy. */
+export function listOwnBuffers(task: QueryTask): ArrayBuffer[] {
+  if (task.kind === "text") return [task.text.buffer as ArrayBuffer];
+  // Consecutive tasks of the other kinds may share a span's data.
+  if (task.kind !== "extract" && task.kind !== "filter") return [];
+  const buffers = new Set<ArrayBuffer>();
+  for (const { data } of task.streams.flatMap(({ spans }) => spans))
+    for (const { content } of data.kind === "held" ? data.blocks : [])
+      if ("encoded" in content) buffers.add(content.encoded.buffer as ArrayBuffer);
+  return [...buffers];
+}
+
 /** Converts a span of in-memory blocks (kind "held"). Other spans are returned unchanged. */
 function toSharedSpan(span: TaskSpan): TaskSpan {
   const { data } = span;
