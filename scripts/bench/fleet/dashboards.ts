@@ -34,8 +34,12 @@ const REFRESH_SECONDS = 30;
 const REFRESHES = 5;
 /** Compilation and garbage collection that end within this time count toward their query. */
 const SETTLE_MS = 50;
-/** Loki's default, which lokits does not assume for a configuration file of unknown age. */
-const SETTINGS = { limits_config: { discover_log_levels: true } };
+const SETTINGS = {
+  // Loki's default, which lokits does not assume for a configuration file of unknown age.
+  limits_config: { discover_log_levels: true },
+  // Storing the load's full chunks must count toward the load, and not toward some later query.
+  ingester: { flush_check_period: "1s" },
+};
 
 export interface DashboardPlan {
   readonly pushes: readonly PushBody[];
@@ -283,9 +287,9 @@ export class Session {
     return { name: this.#name, rows: this.rows, answers: this.answers };
   }
 
-  /** The first query of a process loads code and opens the index, and a first one starts indexing. */
+  /** The first query of a process loads code and opens the index, and a wide one starts indexing. */
   async #warmUp(): Promise<void> {
-    const texts = ['sum(rate({job="sshd"} [$range]))', '{job="sshd"} | stats count()'] as const;
+    const texts = ['sum(rate({env="prod"} [$range]))', '{env="prod"} | stats count()'] as const;
     const window = { end: this.#plan.end, range: HOUR_SECONDS, step: 0 };
     await sendQuery(this.#server, createQuery("warm-up", texts, window));
   }
