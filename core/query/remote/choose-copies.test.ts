@@ -75,6 +75,32 @@ test("packed summaries lead to the same copies as objects", () => {
   }
 });
 
+test("a replica that lacks the digests of very many copies is left out", () => {
+  const listings = ["a", "b", "c"].map((id, index) => {
+    const summaries = new CopySummaries(new ArrayBuffer(SUMMARY_BYTES * 3000));
+    for (let token = 0; token < 3000; token++)
+      summaries.set(token, {
+        token,
+        rank: (token + index) % 3,
+        rows: id === "a" ? -1 : 5,
+        a: 5,
+        b: 0,
+      });
+    return { member: toMember(id), summaries };
+  });
+  const { confirmed, others } = confirmCopies(listings, [], REPLICATION);
+  assert.deepEqual(
+    listings.map((listing) => confirmed.get(listing)!.length),
+    [0, 1000, 1000],
+  );
+  assert.deepEqual(
+    others.flat().map(({ listing }) => listing.member.id),
+    Array(1000).fill("b"),
+  );
+  // Without one of the others, it is needed for a quorum.
+  assert.equal(confirmCopies(listings, [toMember("b")], REPLICATION).others.flat().length, 6000);
+});
+
 test("a replica with very many larger copies is left out, if the others are a quorum", () => {
   /** Member c has more of each stream. The others have released every fourth entirely. */
   const listRead = (streams: number, gaps: readonly string[] = [], replication = REPLICATION) => {

@@ -70,9 +70,9 @@ export function confirmCopies<Listing extends PackedSummaries>(
 }
 
 /**
- * A replica whose flush lags has many chunks that the others have stored and released. Comparing
- * them with the store would take most of a query's time. If the others suffice for a complete read,
- * its copies are left out, as if it had not responded.
+ * A replica whose flush lags has many chunks that the others have stored and released, and one that
+ * has just started lacks its digests. Comparing such copies would take most of a query's time. If the
+ * others suffice for a complete read, they are left out, as if that replica had not responded.
  */
 function chooseAmongMany<Listing extends MemberSummaries>(
   listings: readonly Listing[],
@@ -82,13 +82,21 @@ function chooseAmongMany<Listing extends MemberSummaries>(
   const groups = chooseCopies(listings, gaps, replication);
   const work = countComparedCopies(groups);
   if (work === 0 || work < FAST_PATHS.snapshots.thresholds.maxComparedCopies) return groups;
-  const countRows = ({ summaries }: Listing) => summaries.reduce((sum, { rows }) => sum + rows, 0);
-  const largest = listings.reduce((a, b) => (countRows(b) > countRows(a) ? b : a));
-  const unheard = [...gaps, largest.member];
-  if (!isMinority(unheard, replication)) return groups;
-  const others = listings.filter((listing) => listing !== largest);
-  const fewer = chooseCopies(others, unheard, replication);
-  return 2 * countComparedCopies(fewer) < work ? fewer : groups;
+  const findHighest = (measure: (rows: number) => number) => {
+    const sums = listings.map(({ summaries }) =>
+      summaries.reduce((sum, { rows }) => sum + measure(rows), 0),
+    );
+    return listings[sums.indexOf(Math.max(...sums))]!;
+  };
+  const candidates = [findHighest((rows) => rows), findHighest((rows) => Number(rows < 0))];
+  for (const omitted of new Set(candidates)) {
+    const unheard = [...gaps, omitted.member];
+    if (!isMinority(unheard, replication)) continue;
+    const others = listings.filter((listing) => listing !== omitted);
+    const fewer = chooseCopies(others, unheard, replication);
+    if (2 * countComparedCopies(fewer) < work) return fewer;
+  }
+  return groups;
 }
 
 /** Leaves out the owners' copies that are read alone. */
