@@ -65,8 +65,7 @@ function chooseEngineSettings() {
 
 /** A failed `execve` aborts Node, so doubtful cases are left to `spawn`, which reports errors. */
 function canReplaceProcess() {
-  if (process.execve === undefined || process.platform === "win32" || executable === "bun")
-    return false;
+  if (process.platform === "win32" || executable === "bun") return false;
   try {
     accessSync(executable, constants.X_OK);
     return true;

@@ -1,4 +1,4 @@
-/** Types of program.mjs, which Node 20 runs as it is. */
+/** Types of program.mjs, which stays JavaScript because Node strips no types below node_modules. */
 export const BUNDLES: string;
 export const BUN_FLAGS: readonly string[];
 export function program(args?: readonly string[]): string;

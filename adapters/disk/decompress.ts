@@ -16,9 +16,6 @@ export function decompressStream(
     case "gzip":
       return pipeThrough(source, zlib.createGunzip({ chunkSize: PIECE_BYTES }));
     case "zstd":
-      // Node has no built-in zstd before version 22.15.
-      if (typeof zlib.createZstdDecompress !== "function")
-        return decompressWithTool(source, format);
       return pipeThrough(source, zlib.createZstdDecompress({ chunkSize: PIECE_BYTES }));
     case "bzip2":
     case "xz":
@@ -36,7 +33,7 @@ function pipeThrough(source: Readable, target: NodeJS.ReadWriteStream & Readable
  * Uses the system's tool: no maintained library streams bzip2 or xz without a native build, and the
  * tools are ten times faster than JavaScript.
  */
-function decompressWithTool(source: Readable, tool: "bzip2" | "xz" | "zstd"): Readable {
+function decompressWithTool(source: Readable, tool: "bzip2" | "xz"): Readable {
   const child = spawn(tool, ["-dc"], { stdio: ["pipe", "pipe", "pipe"] });
   const output = new PassThrough({ highWaterMark: PIECE_BYTES });
   let stderr = "";

@@ -14,7 +14,6 @@ import { DEFAULT_INGESTER } from "../../core/ingest/ingester/settings.ts";
 import { IngesterSource } from "../../core/ingest/ingester/source.ts";
 import { utf8 } from "../../core/lib/bytes/text.ts";
 import { portableCodecs } from "../../core/lib/compress/codecs.ts";
-import { deferred } from "../../core/lib/concurrency/deferred.ts";
 import { createLabels, printLabels } from "../../core/lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../core/model/default-limits.ts";
 import { Unavailable } from "../../core/model/errors.ts";
@@ -163,7 +162,7 @@ class IngesterProcess {
   readonly acknowledged: string[];
   readonly #clock = new SimClock(START);
   readonly #openFiles: WalFile[] = [];
-  readonly #failedToFreeSpace = deferred<void>();
+  readonly #failedToFreeSpace = Promise.withResolvers<void>();
 
   constructor(disk: SmallDisk, acknowledged: string[] = []) {
     const logger: Logger = {

@@ -2,7 +2,7 @@
  * A common interface over `bun:sqlite` (faster) and `node:sqlite` (Node and Deno). The module is
  * loaded when a file is opened, because neither can be imported on every runtime.
  */
-import type { SQLInputValue, StatementSync } from "node:sqlite";
+import type { DatabaseSync, SQLInputValue, StatementSync } from "node:sqlite";
 import { SQLiteBunSession } from "drizzle-orm/bun-sqlite/session";
 import { BaseSQLiteDatabase, SQLiteSyncDialect } from "drizzle-orm/sqlite-core";
 
@@ -39,7 +39,9 @@ export type DrizzleDatabase = BaseSQLiteDatabase<"sync", void>;
 
 /** Opens or creates the file; its directory must exist. */
 export function openSqlite(path: string): SqliteFile {
-  const bunSqlite = loadBuiltin("bun:sqlite");
+  const bunSqlite = process.getBuiltinModule("bun:sqlite") as
+    | typeof import("bun:sqlite")
+    | undefined;
   if (bunSqlite !== undefined) {
     const file = new bunSqlite.Database(path, { create: true });
     const close = file.close.bind(file, true);
@@ -47,9 +49,7 @@ export function openSqlite(path: string): SqliteFile {
     // Drizzle's statements had been garbage collected.
     return Object.assign(file, { close }) as unknown as SqliteFile;
   }
-  const nodeSqlite = loadBuiltin("node:sqlite");
-  if (nodeSqlite === undefined)
-    throw new Error("this runtime has no SQLite: use Bun, Deno or Node 22.15");
+  const nodeSqlite = process.getBuiltinModule("node:sqlite");
   return new NodeSqliteFile(withBunErrors(() => new nodeSqlite.DatabaseSync(path)));
 }
 
@@ -61,19 +61,10 @@ export function createDrizzle(file: SqliteFile): DrizzleDatabase {
   return new BaseSQLiteDatabase("sync", dialect, session as never, undefined) as DrizzleDatabase;
 }
 
-interface Builtins {
-  "bun:sqlite": typeof import("bun:sqlite");
-  "node:sqlite": typeof import("node:sqlite");
-}
-
-function loadBuiltin<Name extends keyof Builtins>(name: Name): Builtins[Name] | undefined {
-  return process.getBuiltinModule?.(name) as Builtins[Name] | undefined;
-}
-
 class NodeSqliteFile implements SqliteFile {
-  readonly #file: InstanceType<Builtins["node:sqlite"]["DatabaseSync"]>;
+  readonly #file: DatabaseSync;
 
-  constructor(file: InstanceType<Builtins["node:sqlite"]["DatabaseSync"]>) {
+  constructor(file: DatabaseSync) {
     this.#file = file;
   }
 

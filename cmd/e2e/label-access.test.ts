@@ -10,7 +10,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { requiredAccess } from "../../core/server/http/route.ts";
 import { createAllRoutes } from "../../fixtures/http/routes.ts";
 import { startCollector } from "../agent/collect/collector.ts";
@@ -46,7 +46,7 @@ const HOUR_SECONDS = 3600;
 const START_SECONDS = (Math.floor(Date.now() / 1000 / HOUR_SECONDS) - 2) * HOUR_SECONDS;
 const toNanoseconds = (offsetSeconds: number) => `${START_SECONDS + offsetSeconds}000000000`;
 
-function generateStreams() {
+async function generateStreams() {
   const labels = fc.record(
     {
       team: fc.constantFrom("shop", "bank", "ops"),
@@ -55,7 +55,8 @@ function generateStreams() {
     },
     { noNullPrototype: true },
   );
-  return fc.sample(labels, { seed: 1, numRuns: 16 }).map((generated, index) => ({
+  const samples = await fc.sample(labels, { seed: 1, numRuns: 16 });
+  return samples.map((generated, index) => ({
     // Each stream has a label name, a field name and a timestamp of its own, so that a leak shows.
     stream: { ...generated, pod: `pod${index}`, [`label${index}`]: "x" },
     // The lines are equally long, because entry counts from remote ingesters are estimated by bytes.
@@ -110,7 +111,7 @@ async function push(url: string, tenant: string, streams: readonly object[]): Pr
 }
 
 async function pushAllTenants(url: string): Promise<void> {
-  const streams = generateStreams();
+  const streams = await generateStreams();
   await eventually(() => push(url, "shared", streams));
   for (const { name, maySee } of RESTRICTED_USERS) {
     await push(

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { stringify } from "yaml";
 import { until } from "../../adapters/runtime/bun/testing/until.ts";
 import { ConfigError } from "../../core/config/config-error.ts";
@@ -144,12 +144,12 @@ const SECRET_ARBITRARY = fc.stringMatching(
 
 test("printed configurations and errors redact secrets", async () => {
   await fc.assert(
-    fc.asyncProperty(
-      fc.infiniteStream(SECRET_ARBITRARY),
+    fc.property(
+      fc.iterator(SECRET_ARBITRARY, { minLength: Infinity }),
       fc.constantFrom("", "servr: {a: 1}\n", "server: {log_level: loud}\n", "target: [1]\n"),
       fc.constantFrom("quoted", "raw"),
       async (stream, invalidYaml, form) => {
-        const { root, secrets } = buildSecretConfig(() => stream.next().value);
+        const { root, secrets } = buildSecretConfig(() => stream.next().value!);
         let text = BASE_CONFIG + invalidYaml;
         // The base and the secret configuration share some blocks, so they cannot be concatenated.
         text = stringify(merge(parseYaml(text), root), { lineWidth: 0 });
@@ -180,7 +180,10 @@ test("printed configurations and errors redact secrets", async () => {
 });
 
 test("a running server leaks no secret in pages, logs or error responses", async () => {
-  const texts = fc.sample(fc.stringMatching(/^[A-Za-z0-9]{24}$/), { seed: SEED, numRuns: 300 });
+  const texts = await fc.sample(fc.stringMatching(/^[A-Za-z0-9]{24}$/), {
+    seed: SEED,
+    numRuns: 300,
+  });
   const { root, secrets } = buildSecretConfig(() => texts.pop()!);
   await inFolder(async (cwd) => {
     const file = join(cwd, "c.yaml");
@@ -252,7 +255,10 @@ function merge(left: ConfigTree, right: ConfigTree): ConfigTree {
 }
 
 test("errors from an unreachable store do not leak the secrets in its URL", async () => {
-  const texts = fc.sample(fc.stringMatching(/^[A-Za-z0-9]{24}$/), { seed: SEED + 1, numRuns: 20 });
+  const texts = await fc.sample(fc.stringMatching(/^[A-Za-z0-9]{24}$/), {
+    seed: SEED + 1,
+    numRuns: 20,
+  });
   const nextText = () => texts.shift()!;
   const key = nextText();
   const secret = nextText();

@@ -2,7 +2,6 @@
  * Reports settings that are ignored or deprecated. Ignored keys are still parsed and
  * checked, so that Loki's files load unchanged.
  */
-import { groupBy } from "../model/maps.ts";
 import { Config } from "./config.ts";
 import { KEYS, type Key } from "./keys.ts";
 import { type Layer, sameValue, type Value } from "./value.ts";
@@ -23,7 +22,7 @@ export function ignoredAndDeprecatedWarnings(
     if (metadata.deprecated !== undefined)
       deprecations.push(`${path} is deprecated: ${metadata.deprecated}`);
   }
-  const warnings = [...groupBy(ignored, ({ reason }) => reason)].map(([reason, group]) => {
+  const warnings = [...Map.groupBy(ignored, ({ reason }) => reason)].map(([reason, group]) => {
     const paths = group.map(({ path }) => path);
     return formatNoEffectWarning(paths, reason);
   });

@@ -1,7 +1,7 @@
 /** Tests that a printed configuration parses back to the same values and shows no secret. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Config } from "./config.ts";
 import { DEFAULT_SERVER_LAYER } from "./default-server.ts";
 import { readFileLayer } from "./file.ts";
@@ -120,7 +120,7 @@ test("any values survive printing and reading", async () => {
       ),
     );
   await fc.assert(
-    fc.asyncProperty(layers, async (entries) => {
+    fc.property(layers, async (entries) => {
       const config = new Config([new Map<string, Value>(entries)]);
       const parsed = readFileLayer(await printConfig(config, "diff"));
       assert.deepEqual(parsed.problems, []);

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ConfigError } from "./config-error.ts";
 import type { KeyType, ScalarType } from "./key-definition.ts";
 import { buildKeyTree, isScalar, KEYS, type Key, keysIn } from "./keys.ts";
@@ -85,7 +85,7 @@ test("random known keys are read, and have the values that were written", async 
   let validCount = 0;
   const runs = 300;
   await fc.assert(
-    fc.asyncProperty(blockArbitrary(NON_SCHEMA_KEYS, 12), async (root) => {
+    fc.property(blockArbitrary(NON_SCHEMA_KEYS, 12), async (root) => {
       const text = writeYaml(root) + SCHEMA;
       const options = { args: ["-config.file=x"], readFile: async () => text, env: {} };
       const loaded = await loadConfig(options).catch((error: unknown) => {

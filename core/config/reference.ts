@@ -1,6 +1,5 @@
 /** Generates the settings reference in docs/reference/ and the output of `serve -help`. */
 
-import { groupBy } from "../model/maps.ts";
 import { getKeyVariable } from "./environment.ts";
 import { PROCESS_FLAGS } from "./flags.ts";
 import type { KeyType, ScalarType } from "./key-definition.ts";
@@ -80,7 +79,7 @@ export function renderSettingsPage(): string {
     page += `- \`-${name}\`: ${description}\n`;
   const effective = allSettings().filter((key) => key.metadata.ignored === undefined);
   // Group by the first part of the path. Top-level keys fall under "".
-  const keysByBlock = groupBy(effective, ({ path }) => /^\w+(?=\.)/.exec(path)?.[0] ?? "");
+  const keysByBlock = Map.groupBy(effective, ({ path }) => /^\w+(?=\.)/.exec(path)?.[0] ?? "");
   for (const [block, keys] of keysByBlock) {
     page += `\n## ${block === "" ? "Top level" : `\`${block}\``}\n\n`;
     for (const key of keys)
@@ -98,7 +97,7 @@ export function renderIgnoredSettingsPage(): string {
   const blocksAbove = (path: string) =>
     [...path.matchAll(/\./g)].map(({ index }) => path.slice(0, index + 1));
   let page = IGNORED_SETTINGS_INTRO;
-  for (const [reason, group] of groupBy(settings, ({ reason }) => reason)) {
+  for (const [reason, group] of Map.groupBy(settings, ({ reason }) => reason)) {
     if (reason === undefined) continue;
     const blocksWithOtherKeys = new Set(
       settings.flatMap((other) => (other.reason === reason ? [] : blocksAbove(other.path))),
@@ -108,7 +107,7 @@ export function renderIgnoredSettingsPage(): string {
       return fullyIgnoredBlock === undefined ? path : `${fullyIgnoredBlock}*`;
     });
     // Removing the last name, with any `.*`, leaves the parent block.
-    const byParent = groupBy(new Set(names), (name) => name.replace(/[^.]+(\.\*)?$/, ""));
+    const byParent = Map.groupBy(new Set(names), (name) => name.replace(/[^.]+(\.\*)?$/, ""));
     const cells = [...byParent].map(([parent, paths]) =>
       paths.length === 1 || parent === ""
         ? paths.join(", ")

@@ -1,7 +1,7 @@
 /** Tests that written YAML parses back to the same value in YAML 1.1 and 1.2. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parse } from "yaml";
 import { writeYaml } from "./write-yaml.ts";
 
@@ -67,8 +67,8 @@ const TREE = fc.letrec((tie) => ({
   ),
 }));
 
-test("writeYaml() round-trips arbitrary strings", () => {
-  fc.assert(
+test("writeYaml() round-trips arbitrary strings", async () => {
+  await fc.assert(
     fc.property(TREE.block, (tree) => {
       const text = writeYaml(tree as Record<string, unknown>);
       for (const version of ["1.1", "1.2"] as const) {

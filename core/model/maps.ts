@@ -22,13 +22,6 @@ export function evictOldest(map: Map<unknown, unknown>, maxSize: number): void {
   }
 }
 
-/** Groups items by key like `Map.groupBy`, which Node 20 lacks. */
-export function groupBy<K, V>(items: Iterable<V>, key: (item: V) => K): Map<K, V[]> {
-  const groups = new Map<K, V[]>();
-  for (const item of items) getOrInsert(groups, key(item), () => []).push(item);
-  return groups;
-}
-
 /** Caches the latest result of a pure function, for callers that mostly repeat their argument. */
 export function cacheLast<Key, Value>(compute: (key: Key) => Value): (key: Key) => Value {
   let last: { readonly key: Key; readonly value: Value } | undefined;

@@ -12,11 +12,6 @@ const PROGRAM = join(cmdDir, "lokits.ts");
 /** Build options for Bun. Precompiled bytecode halves the start-up time. */
 const BUN_BUILD_OPTIONS = { target: "bun", format: "cjs", bytecode: true } as const;
 
-/** Node 20 lacks `Promise.withResolvers`, and before 20.16 `process.getBuiltinModule`. */
-const NODE_20_POLYFILL =
-  'import{createRequire as createBuiltinLoader}from"node:module";process.getBuiltinModule??=createBuiltinLoader(import.meta.url);' +
-  "Promise.withResolvers??=function(){const all={};all.promise=new this((resolve,reject)=>Object.assign(all,{resolve,reject}));return all};";
-
 const NOT_IN_QUERY_BUNDLE = [
   "./bucket/bucket.ts",
   "./cli/help/help.ts",
@@ -184,7 +179,6 @@ export async function writePortable(outdir: string): Promise<void> {
     target: "node",
     format: "esm",
     splitting: true,
-    banner: NODE_20_POLYFILL,
     outdir,
   });
   // Mark the files as ES modules, so that the folder works wherever it is copied.

@@ -20,15 +20,14 @@ function readJson<T>(name: string): T {
 
 test("every locked package supports the Node versions that package.json declares", () => {
   const { engines } = readJson<{ engines: { node: string } }>("package.json");
-  const oldest = /^>=(\d+)\.(\d+)$/.exec(engines.node);
-  assert.ok(oldest, `engines.node is ${engines.node}, and this test knows >=20.6 only`);
-  const versions = [`${oldest[1]}.${oldest[2]}.0`, "22.0.0", "24.0.0", "26.0.0"];
+  const oldest = /^>=(\d+)$/.exec(engines.node);
+  assert.ok(oldest, `engines.node is ${engines.node}, and this test knows only the form >=26`);
+  const node = `${oldest[1]}.0.0`;
   const { packages } = readJson<{ packages: Record<string, LockedPackage> }>("package-lock.json");
   const unsupported = Object.entries(packages).flatMap(([path, { version, engines = {} }]) => {
     const range = "node" in engines ? engines.node : undefined;
-    if (range === undefined) return [];
-    const unsupportedVersions = versions.filter((node) => !Bun.semver.satisfies(node, range));
-    return unsupportedVersions.map((node) => `${path} ${version} wants ${range}, not ${node}`);
+    if (range === undefined || Bun.semver.satisfies(node, range)) return [];
+    return [`${path} ${version} wants ${range}, not ${node}`];
   });
   assert.deepEqual(unsupported, []);
 });

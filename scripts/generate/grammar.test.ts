@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { lex } from "../../core/logql/syntax/lexer.ts";
 import { MessageTable } from "../../core/logql/syntax/message-table.ts";
 import { LOKI_TABLE, OUR_TABLE } from "../../core/logql/syntax/messages.gen.ts";
@@ -62,7 +62,7 @@ test("buildParserStates() gives the table of a textbook grammar", () => {
   );
 });
 
-test("parseQuery() accepts the syntax of every sentence that the LALR tables accept", () => {
+test("parseQuery() accepts the syntax of every sentence that the LALR tables accept", async () => {
   const grammar = readGrammar(SOURCE, { withExtensions: true });
   let accepted = 0;
   const property = fc.property(
@@ -77,11 +77,11 @@ test("parseQuery() accepts the syntax of every sentence that the LALR tables acc
       assert.ok(!getParseError(text).includes("syntax error"), text);
     },
   );
-  fc.assert(property, { numRuns: 2000, seed: 1 });
+  await fc.assert(property, { numRuns: 2000, seed: 1 });
   assert.ok(accepted > 1000, `${accepted} sentences could be used`);
 });
 
-test("the lokits table accepts every sentence that Loki's table accepts", () => {
+test("the lokits table accepts every sentence that Loki's table accepts", async () => {
   const grammar = readGrammar(SOURCE, { withExtensions: false });
   const property = fc.property(
     fc.array(fc.nat(1000), { minLength: 60, maxLength: 60 }),
@@ -92,7 +92,7 @@ test("the lokits table accepts every sentence that Loki's table accepts", () => 
       assert.equal(new MessageTable(OUR_TABLE).findError(lex(text).tokens), undefined, text);
     },
   );
-  fc.assert(property, { numRuns: 2000, seed: 2 });
+  await fc.assert(property, { numRuns: 2000, seed: 2 });
 });
 
 /**

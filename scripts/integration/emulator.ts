@@ -7,8 +7,6 @@ import { join } from "node:path";
 /** The directory in which `.ci/run` installs test tools. */
 export const TOOLS_DIR = join(homedir(), ".cache/lokits");
 
-const NODE = join(import.meta.dirname, "../../node_modules/.bin/node");
-
 const START_TIMEOUT_MS = 100_000;
 const POLL_MS = 50;
 
@@ -29,8 +27,7 @@ export async function startEmulator(
 ): Promise<Emulator | undefined> {
   const path = join(TOOLS_DIR, program);
   if (!existsSync(path)) return undefined;
-  // Use the Node from node_modules, because the system's may be too old for the emulator.
-  const command = path.endsWith(".js") ? [NODE, path] : [path];
+  const command = path.endsWith(".js") ? ["node", path] : [path];
   const child = spawn(command[0]!, [...command.slice(1), ...args], { stdio: "ignore", env });
   const exited = new Promise<void>((resolve) => child.once("exit", () => resolve()));
   const kill = () => void child.kill("SIGKILL");

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";
 import { Resolver } from "node:dns/promises";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { searchNames, searchServices } from "./resolver.ts";
 
 const POD_RESOLV_CONF = "search logs.svc.test svc.test test\noptions ndots:5\n";
@@ -24,11 +24,11 @@ test("the search list comes first for a name with fewer than ndots dots", () => 
   assert.deepEqual(searchNames("a.b", "search x .\r\noptions rotate ndots:2"), ["a.b.x", "a.b"]);
 });
 
-test("the literal name is tried exactly once for any resolv.conf", () => {
+test("the literal name is tried exactly once for any resolv.conf", async () => {
   const word = fc.oneof(fc.constantFrom("\nsearch", "\noptions", "ndots:3", ".", "#"), fc.string());
   const isTriedOnce = (words: string[]) =>
     searchNames("a.b", words.join(" ")).filter((name) => name === "a.b").length === 1;
-  fc.assert(fc.property(fc.array(word), isTriedOnce), { seed: 1 });
+  await fc.assert(fc.property(fc.array(word), isTriedOnce), { seed: 1 });
 });
 
 const DNS_HEADER_BYTES = 12;

@@ -2,7 +2,7 @@
  * Azure access tokens from a managed identity, a workload identity, a service principal or the CLI.
  *
  * `@azure/identity` is not used: with its copy in the edge worker, it would take the package
- * past its limit of 150 MB. Its current version also needs Node 22.
+ * past its limit of 150 MB.
  */
 
 import type { Fetch } from "../../../core/lib/net/transport.ts";

@@ -3,7 +3,7 @@
  * federation or the metadata server.
  *
  * google-auth-library is not used: with its copy in the edge worker, it would take the package past
- * its limit of 150 MB. Its current version also needs Node 22.
+ * its limit of 150 MB.
  */
 
 import { utf8 } from "../../../core/lib/bytes/text.ts";

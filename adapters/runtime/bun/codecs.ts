@@ -11,13 +11,11 @@ import {
   createBoundedDecompressor,
   withLokiHeader,
 } from "../../../core/lib/compress/deflate.ts";
-import { readZstdFrames, type ZstdFrame, zstdDecode } from "../../../core/lib/compress/zstd.ts";
-import { Corrupt, Unavailable } from "../../../core/model/errors.ts";
+import { readZstdFrames, type ZstdFrame } from "../../../core/lib/compress/zstd.ts";
+import { Corrupt } from "../../../core/model/errors.ts";
 import { type Codecs, ENCODINGS, type Encoding } from "../../../core/ports/codecs.ts";
 
 const IS_BUN = "Bun" in globalThis;
-/** Node before 22.15 has no zstd and falls back to the portable decoder. */
-const HAS_ZSTD = typeof zlib.zstdDecompressSync === "function";
 
 /**
  * The default zstd level. In benchmarks, Loki's level 3 gives 1.2 % smaller blocks but is over a
@@ -45,8 +43,6 @@ function zstdParams(level: number): Record<number, number> {
 export const bunCodecs: Codecs = createCodecs({
   compress: (bytes, useHighLevel) => {
     if (bytes.length === 0) return bytes;
-    if (!HAS_ZSTD)
-      throw new Unavailable("this runtime cannot write zstd: use Bun, Deno or Node 22.15");
     const params = useHighLevel ? ZSTD_PARAMS_HIGH : ZSTD_PARAMS;
     // For the many tiny parts of an index segment, the default buffer costs more than the work.
     const chunkSize = Math.min(
@@ -56,7 +52,6 @@ export const bunCodecs: Codecs = createCodecs({
     return asUint8Array(zlib.zstdCompressSync(bytes, { params, chunkSize }));
   },
   decompress: (bytes, maxBytes, sizeHint) => {
-    if (!HAS_ZSTD) return zstdDecode(bytes, maxBytes);
     // Bun returns partial output for a truncated frame without an error, so check the frames
     // first.
     const frames = readZstdFrames(bytes, maxBytes);
@@ -121,7 +116,6 @@ export function compressAsync(
 ): Promise<Uint8Array> | undefined {
   switch (encoding) {
     case ENCODINGS.zstd:
-      if (!HAS_ZSTD) return undefined;
       if (IS_BUN) return Bun.zstdCompress(bytes, { level: ZSTD_LEVEL }).then(asUint8Array);
       return promisify(zlib.zstdCompress)(bytes, { params: ZSTD_PARAMS }).then(asUint8Array);
     case ENCODINGS.gzip:

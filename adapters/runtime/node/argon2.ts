@@ -1,7 +1,7 @@
 /**
  * Hashes and verifies passwords with argon2 on Node and Deno. A hash has the form
- * `$argon2id$v=19$m=65536,t=2,p=1$salt$tag`. Node 24.7 and later compute it on the thread pool; the
- * JavaScript fallback takes seconds.
+ * `$argon2id$v=19$m=65536,t=2,p=1$salt$tag`. Node computes it on the thread pool. Deno has no
+ * argon2, and takes seconds with the JavaScript library.
  */
 import crypto from "node:crypto";
 import { promisify } from "node:util";
@@ -52,7 +52,7 @@ export async function verifyArgon2(password: string, hash: string): Promise<bool
 
 async function derive(variant: Variant, params: Argon2Params): Promise<Uint8Array> {
   if (typeof crypto.argon2 === "function") return await promisify(crypto.argon2)(variant, params);
-  const { [variant]: argon2 } = await import("@noble/hashes/argon2");
+  const { [variant]: argon2 } = await import("@noble/hashes/argon2.js");
   const { message, nonce, memory: m, passes: t, parallelism: p, tagLength: dkLen } = params;
   return argon2(message, nonce, { m, t, p, dkLen });
 }

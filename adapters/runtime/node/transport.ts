@@ -17,8 +17,8 @@ export async function connectionOptions(
 }
 
 /**
- * Creates an agent with the proxy packages that npm itself uses, because only the latest Node
- * releases have built-in proxy support.
+ * Creates an agent with the proxy packages that npm itself uses, because the built-in agent
+ * opens no tunnel for a `ws:` URL.
  */
 async function createProxyAgent(
   { protocol }: URL,

@@ -4,7 +4,6 @@ import { printLabels } from "../../../core/lib/labels/labels.ts";
 import type { Expr, VectorAggregation } from "../../../core/logql/syntax/ast.ts";
 import { collectSelectors } from "../../../core/logql/syntax/visit.ts";
 import type { Labels } from "../../../core/model/labels.ts";
-import { groupBy } from "../../../core/model/maps.ts";
 import { type QueryResult, resultSeries, type StreamsResult } from "../../../core/model/result.ts";
 import { printNanos } from "../../../core/model/time.ts";
 
@@ -176,7 +175,7 @@ function createTieTest(
   const lastValues = [reference, candidate].map(
     (samples) =>
       new Map(
-        [...groupBy([...samples.values()], getGroup)]
+        [...Map.groupBy([...samples.values()], getGroup)]
           .filter(([, members]) => members.length === parameter)
           .map(([group, members]) => [
             group,

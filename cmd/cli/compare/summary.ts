@@ -1,5 +1,4 @@
 /** Formats the last screen of `lokits compare`: what was proven, what changed and what was not tried. */
-import { groupBy } from "../../../core/model/maps.ts";
 import type { Comparison } from "./compare-query.ts";
 import type { Owner } from "./compared-query.ts";
 import type { Outcome } from "./comparison-run.ts";
@@ -31,7 +30,7 @@ export function formatSummary(outcomes: readonly Outcome[]): string[] {
     }));
   const shares = Object.entries(TITLES).flatMap(([kind, title]) => {
     const owned = results.filter(({ owner }) => owner?.kind === kind);
-    const grades = [...groupBy(owned, ({ owner }) => owner).values()].map(
+    const grades = [...Map.groupBy(owned, ({ owner }) => owner).values()].map(
       (queries) => GRADES.find((worst) => queries.some(({ grade }) => grade === worst))!,
     );
     return grades.length > 0 ? [formatShare(title, grades)] : [];
@@ -41,7 +40,7 @@ export function formatSummary(outcomes: readonly Outcome[]): string[] {
     .map((result): Entry => [`${result.status}  ${cutStart(result.source, 66)}`, describe(result)]);
   const gaps = (["failed", "not tried", "empty"] as const).flatMap((wanted) => {
     const graded = results.filter(({ grade }) => grade === wanted);
-    return [...groupBy(graded, getCause).values()]
+    return [...Map.groupBy(graded, getCause).values()]
       .sort((a, b) => b.length - a.length)
       .map(({ 0: first, length }): Entry => {
         const heading = `${length} ${wanted}${length > 1 ? ", such as" : ":"} `;

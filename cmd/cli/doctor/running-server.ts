@@ -6,7 +6,6 @@
 import { STORE_MISMATCH } from "../../../core/ingest/ingester/store-binding.ts";
 import { isLoopback } from "../../../core/lib/net/addresses.ts";
 import { DISCARD_REASONS } from "../../../core/model/discard-reasons.ts";
-import { groupBy } from "../../../core/model/maps.ts";
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
 import { ACCEPT_LOSS_COMMAND } from "../../../core/model/wal-loss.ts";
 import { INCOMPLETE_RESULTS_METRIC } from "../../../core/model/warnings.ts";
@@ -176,9 +175,9 @@ function compareMembers(members: readonly MemberFacts[]): ProbeResult[] {
     return facts.map((fact) => ({ ...fact, address }));
   });
   const equal: string[] = [];
-  for (const [name, all] of groupBy(answers, ({ name }) => name)) {
+  for (const [name, all] of Map.groupBy(answers, ({ name }) => name)) {
     const variants = Array.from(
-      groupBy(all, ({ value }) => value),
+      Map.groupBy(all, ({ value }) => value),
       ([value, same]) => `${value} on ${same.map(({ address }) => address).join(", ")}`,
     );
     if (variants.length > 1)

@@ -14,7 +14,6 @@ import { backoffMs } from "../../../core/lib/concurrency/backoff.ts";
 import { waitAtMost } from "../../../core/lib/concurrency/timeout.ts";
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import { BadRequest, Corrupt } from "../../../core/model/errors.ts";
-import { groupBy } from "../../../core/model/maps.ts";
 import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
@@ -197,7 +196,7 @@ async function adoptLokiRequests(
   bucket: DeleteRequests,
 ): Promise<void> {
   const pending = local.listLokiRequests().filter(({ status }) => status === "received");
-  for (const [, parts] of groupBy(pending, ({ id }) => id)) {
+  for (const [, parts] of Map.groupBy(pending, ({ id }) => id)) {
     // Copy the requests that Loki left in the SQLite file to the bucket. A BadRequest means that
     // the request was already copied before a crash.
     await bucket.add(parts).catch((error) => {

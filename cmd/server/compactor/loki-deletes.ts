@@ -9,7 +9,6 @@ import { ignoreErrorCodes } from "../../../adapters/disk/files.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
-import { groupBy } from "../../../core/model/maps.ts";
 import { literalTenant } from "../../../core/model/tenant.ts";
 import { ENCODINGS } from "../../../core/ports/codecs.ts";
 import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
@@ -96,7 +95,7 @@ export async function importLokiDeletes(
 ): Promise<boolean> {
   const lokiRequests = await readLokiDeleteRequests(settings, objects);
   if (lokiRequests === undefined) return false;
-  const byName = groupBy(lokiRequests, requestName);
+  const byName = Map.groupBy(lokiRequests, requestName);
   const existingNames = new Set((await requests.list()).map(requestName));
   let changed = false;
   for (const [name, parts] of byName) {

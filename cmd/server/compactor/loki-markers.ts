@@ -7,7 +7,6 @@
 import { join } from "node:path";
 import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
 import { Corrupt } from "../../../core/model/errors.ts";
-import { groupBy } from "../../../core/model/maps.ts";
 import { periodAt } from "../../../core/model/schema.ts";
 import { nsToMs } from "../../../core/model/time.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
@@ -43,7 +42,7 @@ export async function importLokiMarkers(
       try {
         const reason = { kind: "loki" } as const;
         const chunks = (await decodeLokiMarkers(file)).map((name) => ({ ...name, reason }));
-        for (const [store, storeChunks] of groupBy(chunks, findStoreOfChunk)) {
+        for (const [store, storeChunks] of Map.groupBy(chunks, findStoreOfChunk)) {
           await new Marker({ ...runtime, store }).mark(storeChunks, nsToMs(BigInt(createdNs)));
         }
         await source.delete(key);

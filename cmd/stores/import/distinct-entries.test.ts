@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Entry } from "../../../core/model/block.ts";
 import { entriesToBlock, entryAt } from "./blocks.ts";
 import { DistinctEntries } from "./distinct-entries.ts";
@@ -35,7 +35,7 @@ const importScenarios = fc.record({
 
 test("no line is lost as a duplicate, whatever the input order and memory limit", () =>
   fc.assert(
-    fc.asyncProperty(importScenarios, async ({ rows, tickNs, pageKeys, partRows, ...options }) => {
+    fc.property(importScenarios, async ({ rows, tickNs, pageKeys, partRows, ...options }) => {
       // Like real storage, this map keeps one entry per stream, timestamp and line.
       const stored = new Map<string, string>();
       // Times are compared in whole microseconds, which hides the nanoseconds added to repeats.

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bunCodecs } from "../../../adapters/runtime/bun/codecs.ts";
 import { fromUtf8 } from "../../../core/lib/bytes/text.ts";
 import { createLabels } from "../../../core/lib/labels/labels.ts";
@@ -101,7 +101,7 @@ const lines = fc.array(fc.record({ stream: fc.constantFrom("a", "b"), hour: fc.n
 
 test("every line ends up in a sorted, single-day chunk, whatever the buffer size", () =>
   fc.assert(
-    fc.asyncProperty(
+    fc.property(
       lines,
       fc.constantFrom(50, 400, 1 << 20),
       fc.integer({ min: 1, max: 30 }),

@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { splitInput } from "../../../core/logql/search/input.ts";
 import { translateSearch } from "../../../core/logql/search/translate.ts";
-import { groupBy } from "../../../core/model/maps.ts";
 import type { Outliers } from "../../../core/ports/analysis.ts";
 import { Random } from "../../../core/sim/random.ts";
 import { InMemoryServer, START } from "../../../fixtures/http/in-memory-server.ts";
@@ -103,7 +102,7 @@ for (let seed = 0; seed < SEEDS; seed++) {
     const fields = summarizeFields(all);
     for (const name of ["status", "user"] as const) {
       const { values } = fields.find((field) => field.name === name)!;
-      const expected = groupBy(
+      const expected = Map.groupBy(
         logs.flatMap((log) => log[name] || []),
         String,
       );
@@ -152,14 +151,14 @@ for (let seed = 0; seed < SEEDS; seed++) {
         assert.deepEqual(listTimes(await search(`${ALL} ${words}`)), listTimes(lines), words);
       }
     }
-    for (const [ms, bar] of groupBy(counts, (count) => count.ms)) {
+    for (const [ms, bar] of Map.groupBy(counts, (count) => count.ms)) {
       const bounds = { start: `${ms}000000`, end: `${ms + 60_000}000000` };
       assert.equal((await search(ALL, bounds)).length, sumLines(bar));
     }
     for (const name of ["user", "host_extracted"]) {
       const field = { name, origin: "text" } as const;
       const grouped = await countLines(withParser(ALL, field).query, name);
-      for (const [value, row] of groupBy(grouped, (count) => count.value))
+      for (const [value, row] of Map.groupBy(grouped, (count) => count.value))
         assert.equal(
           (await click({ kind: "field", field: { ...field, value } })).length,
           sumLines(row),

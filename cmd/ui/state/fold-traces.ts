@@ -8,7 +8,6 @@ import {
   RUBY_EXCEPTION,
 } from "../../../core/lib/log-format/trace-syntax.ts";
 import { LEVEL_LABELS } from "../../../core/model/line-level.ts";
-import { groupBy } from "../../../core/model/maps.ts";
 import { type LabelMap, type Line, lineTimeMs } from "./line.ts";
 
 /**
@@ -29,7 +28,7 @@ const finished = new WeakSet<Line>();
 export function foldTraces(lines: readonly Line[], isOldestFirst: boolean): readonly Line[] {
   const all = toStreamLines(lines);
   if (!lines.some((_, row) => mayBeFrame(all, row))) return lines;
-  for (const stream of groupBy(lines, getStreamKey).values())
+  for (const stream of Map.groupBy(lines, getStreamKey).values())
     foldStream(withoutInterruptions(isOldestFirst ? stream : stream.reverse()));
   const rows: Line[] = [];
   for (const line of lines) {

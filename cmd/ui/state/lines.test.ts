@@ -5,7 +5,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Line } from "./line.ts";
 import { LineReader } from "./line-reader.ts";
 import { RowHeights } from "./row-heights.ts";
@@ -20,7 +20,7 @@ const createLines = (length: number, text: (index: number) => string): Line[] =>
     level: "none",
   }));
 
-test("RowHeights matches a plain array while it grows and shrinks", () => {
+test("RowHeights matches a plain array while it grows and shrinks", async () => {
   // Each step has a new row count, a number that picks a row, and that row's new height. Other rows
   // default to 24 px.
   const step = fc.tuple(
@@ -28,7 +28,7 @@ test("RowHeights matches a plain array while it grows and shrinks", () => {
     fc.nat(),
     fc.integer({ min: 1, max: 500 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step), (steps) => {
       const heights = new RowHeights(24);
       let expectedHeights: number[] = [];

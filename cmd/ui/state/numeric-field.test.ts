@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { compileSearch } from "../../../core/logql/search/translate.ts";
 import { InMemoryServer } from "../../../fixtures/http/in-memory-server.ts";
 import {
@@ -73,7 +73,7 @@ for (const { name, texts, values } of CASES) {
   });
 }
 
-test("chooseEdges() covers any values with a few ascending edges", () => {
+test("chooseEdges() covers any values with a few ascending edges", async () => {
   const value = fc.oneof(
     fc.integer(),
     fc.nat(20),
@@ -85,7 +85,7 @@ test("chooseEdges() covers any values with a few ascending edges", () => {
     assert.ok(edges[0]! <= min && edges.at(-1)! > max && edges.length <= 40);
     assert.ok(edges.slice(1).every((edge, index) => edge > edges[index]!));
   };
-  fc.assert(fc.property(fc.tuple(value, value, value), check), { seed: 1, numRuns: 1000 });
+  await fc.assert(fc.property(fc.tuple(value, value, value), check), { seed: 1, numRuns: 1000 });
 });
 
 test("identifiers and text are not numeric fields", () => {

@@ -6,7 +6,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { isPlainSearch, splitInput } from "../../../core/logql/search/input.ts";
 import { translateSearch } from "../../../core/logql/search/translate.ts";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
@@ -71,7 +71,7 @@ async function startServerWithLines(
 
 test("withFilter() selects the line with the field, and its negation all other lines", async () => {
   const texts = new Set(
-    fc.sample(fc.string({ unit: "grapheme", minLength: 1 }), { seed: 1, numRuns: 10 }),
+    await fc.sample(fc.string({ unit: "grapheme", minLength: 1 }), { seed: 1, numRuns: 10 }),
   );
   const lines = [
     ...[...texts, 'a"b\\c`', "x\ny"].map((text) => JSON.stringify({ text })),
@@ -210,7 +210,10 @@ test("arbitrary search terms keep their meaning when they are joined to LogQL", 
     " a>1 ",
     " NOT ",
   );
-  for (const text of fc.sample(fc.string({ unit, maxLength: 10 }), { seed: 1, numRuns: 150 })) {
+  for (const text of await fc.sample(fc.string({ unit, maxLength: 10 }), {
+    seed: 1,
+    numRuns: 150,
+  })) {
     const words = text.trim();
     // Skip terms that have a syntax error.
     if (findTermsError(words)) continue;
@@ -257,9 +260,9 @@ test("isPlainSearch() distinguishes words from LogQL", () => {
   for (const text of ["{", "vector(1)", "sum by (a"]) assert.ok(!isPlainSearch(text), text);
 });
 
-test("highlighting preserves any input, and completion accepts it", () => {
+test("highlighting preserves any input, and completion accepts it", async () => {
   const unit = fc.constantFrom(...'{ } " ` \\ # \n a = | [ 5m ] ( ) rate 😀 ,'.split(" "), " ");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit, maxLength: 14 }), (text) => {
       assert.equal(
         checkQuery(text)

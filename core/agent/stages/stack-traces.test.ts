@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { RECORDED_TRACES } from "../../../fixtures/traces/traces.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { Entry } from "../entry.ts";
@@ -33,12 +33,12 @@ function createStage(config: YamlValue = null) {
   };
 }
 
-test("interleaved streams give each event once, wherever a crash interrupts them", () => {
+test("interleaved streams give each event once, wherever a crash interrupts them", async () => {
   const events = fc
     .array(fc.constantFrom(...RECORDED_TRACES), { maxLength: 4 })
     .map((traces) => traces.flatMap(({ lines }) => [lines, ["INFO served"]]));
-  const choices = fc.infiniteStream(fc.boolean());
-  fc.assert(
+  const choices = fc.iterator(fc.boolean(), { minLength: Infinity });
+  await fc.assert(
     fc.property(events, events, choices, fc.nat(), (stdout, stderr, choice, crash) => {
       const unread = { stdout: stdout.flat(), stderr: stderr.flat() };
       const log: [line: string, stream: string][] = [];

@@ -2,7 +2,7 @@
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import { labelsKey } from "../../lib/labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
-import { getOrInsert, groupBy } from "../../model/maps.ts";
+import { getOrInsert } from "../../model/maps.ts";
 import type { LabelCost } from "../../ports/analysis.ts";
 
 /** Only the labels with the most values are examined, as each costs a pass over the streams. */
@@ -32,7 +32,7 @@ export async function rankLabels(streams: readonly Labels[], pacer: Pacer): Prom
   }
   // Removing only one of several equivalent labels would merge no streams.
   const groups = [
-    ...groupBy(
+    ...Map.groupBy(
       [...usages.values()],
       ({ firstStreams, partition }) => `${firstStreams.size} ${partition}`,
     ).values(),

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { SEPARATE_LINES, TIMED_RECORDS } from "../../../fixtures/traces/records.ts";
 import { RECORDED_TRACES } from "../../../fixtures/traces/traces.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
@@ -21,7 +21,7 @@ const WRAPPERS = {
 };
 
 const wrappers = fc.constantFrom((text: string) => text, WRAPPERS.cri, WRAPPERS.docker);
-const choices = fc.infiniteStream(fc.nat(3));
+const choices = fc.iterator(fc.nat(3), { minLength: Infinity });
 
 /** Also checks that reading selected lines, in buffers of any size, gives each the same level. */
 function countErrors(
@@ -58,9 +58,9 @@ function countErrors(
   return isError.filter(Boolean).length;
 }
 
-test("a record is one error, whichever lines are selected and wherever a buffer ends", () => {
+test("a record is one error, whichever lines are selected and wherever a buffer ends", async () => {
   const records = fc.array(fc.constantFrom(...TIMED_RECORDS, ...SEPARATE_LINES), { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(records, wrappers, choices, (list, wrap, choice) => {
       const texts = list.flatMap(({ text }) => text.split("\n"));
       assert.equal(
@@ -72,7 +72,7 @@ test("a record is one error, whichever lines are selected and wherever a buffer 
   );
 });
 
-test("a stack trace without a time counts as many errors as the collector stores for it", () => {
+test("a stack trace without a time counts as many errors as the collector stores for it", async () => {
   const others = fc.constantFrom(
     ["2026-03-02 09:00:00 INFO served"],
     ['{"level":"info","msg":"served"}'],
@@ -80,7 +80,7 @@ test("a stack trace without a time counts as many errors as the collector stores
     Array.from({ length: 60 }, (_, row) => `copied file ${row}`),
   );
   const events = fc.array(fc.tuple(others, fc.constantFrom(...RECORDED_TRACES)), { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(events, wrappers, fc.boolean(), choices, (list, wrap, isTimed, choice) => {
       const texts = list.flatMap(([other, { lines }]) => [...other, ...lines]);
       let stored = 0;
@@ -111,7 +111,7 @@ test("the parts of a container's long lines are joined, however the file is read
   });
   const runtimes = fc.constantFrom(WRAPPERS.cri, WRAPPERS.docker);
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(line),
       runtimes,
       fc.integer({ min: 100, max: 50_000 }),

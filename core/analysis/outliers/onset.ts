@@ -3,7 +3,6 @@
  * migration. They have too few lines for any test of frequency, but are often the cause.
  */
 import { printLabels } from "../../lib/labels/labels.ts";
-import { groupBy } from "../../model/maps.ts";
 import { type EventGroup, toStoredPattern } from "../patterns/group-events.ts";
 import { type Interval, type LineSet, type SampledLine, sum } from "../sampling/line-set.ts";
 import { countSides, isCompared, type OnsetSearch } from "./comparison.ts";
@@ -67,7 +66,7 @@ function nominate(groups: readonly EventGroup<SampledLine>[], { startMs, endMs }
       ({ pattern, frame, earliest }) => earliest.timeMs < endMs && (frame || MESSAGE.test(pattern)),
     )
     .sort((a, b) => a.earliest.timeMs - b.earliest.timeMs);
-  return [...groupBy(dated, ({ earliest }) => printLabels(earliest.stream)).values()]
+  return [...Map.groupBy(dated, ({ earliest }) => printLabels(earliest.stream)).values()]
     .flatMap((ofStream) => {
       const earlier = ofStream.filter(({ earliest }) => earliest.timeMs < startMs);
       if (earlier.filter(({ events }) => events.length === 1).length >= MAX_UNIQUE_LINES) return [];

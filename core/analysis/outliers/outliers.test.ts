@@ -8,7 +8,7 @@ import { lowerBound } from "../../lib/bytes/lower-bound.ts";
 import { Random } from "../../lib/bytes/random.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
-import { getOrInsert, groupBy } from "../../model/maps.ts";
+import { getOrInsert } from "../../model/maps.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { BlockPicker } from "../sampling/block-picker.ts";
 import type { Interval, LineSet } from "../sampling/line-set.ts";
@@ -61,7 +61,7 @@ function toLineSet(lines: readonly GeneratedLine[], isThinned = false): LineSet 
         ),
       ),
     sampleFirstLines: async (stratum) =>
-      Array.from(groupBy(select(stratum), ({ fields }) => fields["app"]).values(), ([line]) =>
+      Array.from(Map.groupBy(select(stratum), ({ fields }) => fields["app"]).values(), ([line]) =>
         toSampled(line!, 1),
       ),
     sample: async (strata) =>
@@ -79,9 +79,9 @@ function toLineSet(lines: readonly GeneratedLine[], isThinned = false): LineSet 
           new StrideSampler(stratum.stride, random),
         ];
         const blocks = [
-          ...groupBy(select(stratum), ({ fields }) => fields["pod"]).values(),
+          ...Map.groupBy(select(stratum), ({ fields }) => fields["pod"]).values(),
         ].flatMap((stream) =>
-          [...groupBy([...stream.keys()], (row) => Math.floor(row / BLOCK_LINES)).values()].map(
+          [...Map.groupBy([...stream.keys()], (row) => Math.floor(row / BLOCK_LINES)).values()].map(
             (rows) => rows.map((row) => stream[row]!),
           ),
         );

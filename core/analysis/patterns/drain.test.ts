@@ -1,7 +1,7 @@
 /** Tests how lines are clustered, and that a pattern matches every line of its cluster. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { PatternFilter } from "../../logql/stages/pattern-filter.ts";
 import type { Cluster } from "./cluster.ts";
@@ -142,8 +142,8 @@ const LINE = fc
   .map((parts) => parts.flat().join(""))
   .filter((line) => line !== "");
 
-test("a pattern matches every line of its cluster", () => {
-  fc.assert(
+test("a pattern matches every line of its cluster", async () => {
+  await fc.assert(
     fc.property(fc.array(LINE, { minLength: 1, maxLength: 60 }), (lines) => {
       // The assertions are in `detectPatterns`.
       detectPatterns(lines);
@@ -152,8 +152,8 @@ test("a pattern matches every line of its cluster", () => {
   );
 });
 
-test("a pattern matches every line of its cluster for arbitrary bytes", () => {
-  fc.assert(
+test("a pattern matches every line of its cluster for arbitrary bytes", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ minLength: 1, maxLength: 12 }), { maxLength: 30 }),
       // The bytes are a space, `<`, `>`, `_`, `a`, the two bytes of `ü`, and a newline.

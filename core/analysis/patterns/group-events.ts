@@ -1,7 +1,6 @@
 /** Groups lines by pattern, and stack traces by their fault. */
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
-import { groupBy } from "../../model/maps.ts";
 import { groupByPattern, type LinePrefix, toLinePrefix } from "./group-lines.ts";
 import { COLOUR_CODE, toPatternRegex } from "./pattern-regex.ts";
 import type { TraceName } from "./trace-name.ts";
@@ -36,7 +35,7 @@ export async function groupEvents<Event extends LogEvent>(
   pacer: Pick<Pacer, "step">,
 ): Promise<EventGroup<Event>[]> {
   const groups: EventGroup<Event>[] = [];
-  for (const events of groupBy(all, ({ trace }) => trace?.key).values()) {
+  for (const events of Map.groupBy(all, ({ trace }) => trace?.key).values()) {
     const traces = events.flatMap(({ trace }) => trace ?? []);
     if (traces.length === 0) {
       const lines = events.map((event) => ({ ...maskDateNames(stripColours(event)), event }));

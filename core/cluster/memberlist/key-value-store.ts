@@ -4,8 +4,7 @@
  * concurrent changes.
  */
 
-// node:zlib has crc32 only from Node 20.15 on.
-import CRC32 from "crc-32";
+import { crc32 } from "node:zlib";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { ProtoReader, ProtoWriter } from "../../lib/bytes/proto.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
@@ -98,7 +97,7 @@ export class KeyValueStore implements GossipApplication {
    * skipped.
    */
   handleMessage(payload: Uint8Array): void {
-    const hash = CRC32.buf(payload) >>> 0;
+    const hash = crc32(payload);
     if (this.#recentHashes.has(hash)) return;
     if (this.#recentHashes.size >= MAX_RECENT_HASHES) this.#recentHashes.clear();
     this.#recentHashes.add(hash);

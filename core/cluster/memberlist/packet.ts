@@ -8,8 +8,7 @@
  * envelope.ts adds encryption and the cluster label around these.
  */
 
-// node:zlib has crc32 only from Node 20.15 on.
-import CRC32 from "crc-32";
+import { crc32 } from "node:zlib";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { MAX_MESSAGE_BYTES } from "./limits.ts";
@@ -78,7 +77,7 @@ const CRC_HEADER_BYTES = 5;
 function withCrc(bytes: Uint8Array): Uint8Array {
   const out = new Uint8Array(CRC_HEADER_BYTES + bytes.length);
   out[0] = MESSAGE_TYPE.crc;
-  new DataView(out.buffer).setUint32(1, CRC32.buf(bytes) >>> 0);
+  new DataView(out.buffer).setUint32(1, crc32(bytes));
   out.set(bytes, CRC_HEADER_BYTES);
   return out;
 }
@@ -108,7 +107,7 @@ function unwrap(
     case MESSAGE_TYPE.crc: {
       const rest = bytes.subarray(CRC_HEADER_BYTES);
       const crc = ((bytes[1]! << 24) | (bytes[2]! << 16) | (bytes[3]! << 8) | bytes[4]!) >>> 0;
-      if (bytes.length < CRC_HEADER_BYTES || CRC32.buf(rest) >>> 0 !== crc)
+      if (bytes.length < CRC_HEADER_BYTES || crc32(rest) !== crc)
         throw new Corrupt("packet with a wrong CRC");
       return unwrap(rest, depth + 1, budget);
     }

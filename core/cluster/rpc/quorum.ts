@@ -4,10 +4,8 @@
  * others are called only if one of those fails or is slow.
  */
 
-import { deferred } from "../../lib/concurrency/deferred.ts";
 import { unlessAborted } from "../../lib/concurrency/unless-aborted.ts";
 import { Unavailable } from "../../model/errors.ts";
-import { groupBy } from "../../model/maps.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { ReplicationSet, RingInstance } from "../../ports/ring.ts";
 import type { CallOptions, RpcPeer } from "../../ports/rpc.ts";
@@ -80,7 +78,7 @@ export class Quorum {
 
     // A failure domain is a zone, or without zone awareness a single member.
     const getFailureDomain = ({ id, zone }: Member) => (maxFailingZones === undefined ? id : zone);
-    const domains = [...groupBy(instances, getFailureDomain).values()];
+    const domains = [...Map.groupBy(instances, getFailureDomain).values()];
     const maxFailures = maxFailingZones ?? maxErrors;
     const needed = Math.max(1, domains.length - maxFailures);
     const completeDomains = (ids: { has(id: string): boolean }) =>
@@ -91,7 +89,7 @@ export class Quorum {
 
     const responses = new Map<string, T>();
     const failedDomains = new Set<string>();
-    const outcome = deferred<[string, T][]>();
+    const outcome = Promise.withResolvers<[string, T][]>();
     const callMember = async (member: Member): Promise<void> => {
       if (signal.aborted) return;
       try {

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ProtoWriter } from "../../lib/bytes/proto.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { BadRequest } from "../../model/errors.ts";
@@ -33,8 +33,8 @@ const pushArbitrary = fc.array(
   { maxLength: 5 },
 );
 
-test("decodeJsonInSteps() reads what JSON.stringify writes", () => {
-  fc.assert(
+test("decodeJsonInSteps() reads what JSON.stringify writes", async () => {
+  await fc.assert(
     fc.property(pushArbitrary, fc.constantFrom(undefined, 1, "\t"), (streams, space) => {
       // `other` and `hash` are unknown members, which the decoder must skip.
       const body = {
@@ -55,9 +55,9 @@ test("decodeJsonInSteps() reads what JSON.stringify writes", () => {
   );
 });
 
-test("decodeProto() reads what a client writes", () => {
+test("decodeProto() reads what a client writes", async () => {
   const labels = fc.dictionary(nameArbitrary, fc.string()).map((object) => JSON.stringify(object));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(labels, fc.array(rowArbitrary))), (streams) => {
       const decoded = decodeProto(encodeProtoPush(streams)).map(({ labelText, rows }) => [
         labelText,
@@ -77,7 +77,7 @@ test("decodeProto() returns views of the body instead of copies", () => {
   assert.equal(decodeProto(body)[0]!.rows.text, body);
 });
 
-test("setTime() matches 64-bit arithmetic and clamps at its bounds", () => {
+test("setTime() matches 64-bit arithmetic and clamps at its bounds", async () => {
   const check = (seconds: number, nanos: number) => {
     const times = new BigInt64Array(1);
     setTime(new Uint32Array(times.buffer), 0, seconds, nanos);
@@ -101,7 +101,7 @@ test("setTime() matches 64-bit arithmetic and clamps at its bounds", () => {
   check(2 ** 62, 0);
   check(0, -1);
   const seconds = fc.integer({ min: -9_223_372_036, max: 9_223_372_036 });
-  fc.assert(fc.property(seconds, fc.integer({ min: -(10 ** 9), max: 10 ** 9 }), check), {
+  await fc.assert(fc.property(seconds, fc.integer({ min: -(10 ** 9), max: 10 ** 9 }), check), {
     seed: 4,
     numRuns: 500,
   });

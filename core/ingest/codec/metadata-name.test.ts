@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { metadataName } from "../../lib/labels/metadata-name.ts";
 
 test("metadataName() normalizes to a valid label name", () => {
@@ -37,9 +37,9 @@ test("metadataName() maps names without Latin letters or digits to distinct resu
   assert.equal(new Set(names.map(metadataName)).size, names.length);
 });
 
-test("metadataName() always returns a queryable name and is idempotent", () => {
+test("metadataName() always returns a queryable name and is idempotent", async () => {
   const names = fc.oneof(fc.string({ unit: "grapheme" }), fc.stringMatching(/^[_a-z.é1]{0,8}$/));
-  fc.assert(
+  await fc.assert(
     fc.property(names, (name) => {
       const normalized = metadataName(name);
       assert.match(normalized, /^[a-zA-Z_][a-zA-Z0-9_]*$/);

@@ -4,7 +4,6 @@
  */
 
 import type { DeleteRequest } from "../../model/delete-request.ts";
-import { groupBy } from "../../model/maps.ts";
 import type { PushStream } from "../../model/push.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
@@ -44,7 +43,7 @@ export class Inbox implements Pusher {
 export function inboxBarrier(objects: ObjectStore, logger: Logger): FlushBarrier {
   return async (requests) => {
     const ready: DeleteRequest[] = [];
-    for (const [tenant, tenantRequests] of groupBy(requests, (request) => request.tenant)) {
+    for (const [tenant, tenantRequests] of Map.groupBy(requests, (request) => request.tenant)) {
       const oldest = await oldestPush(objects, `${PUSHES_PREFIX}${tenant}/`);
       const unblocked = tenantRequests.filter(
         ({ createdMs }) => oldest === undefined || createdMs < oldest.atMs,

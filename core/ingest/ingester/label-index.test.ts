@@ -3,7 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { createLabels, labelsKey } from "../../lib/labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../lib/labels/matcher.ts";
 import type { Labels } from "../../model/labels.ts";
@@ -23,8 +23,8 @@ function sortedLabelKeys(items: Iterable<{ readonly labels: Labels }>): string[]
   return Array.from(items, ({ labels }) => labelsKey(labels)).sort();
 }
 
-test("select() matches a linear scan, also after deletions", () => {
-  fc.assert(
+test("select() matches a linear scan, also after deletions", async () => {
+  await fc.assert(
     fc.property(
       fc.array(LABEL_SET, { maxLength: 60 }),
       fc.array(MATCHER, { maxLength: 4 }),

@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pushStream } from "../../../fixtures/push/rows.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
-import { deferred } from "../../lib/concurrency/deferred.ts";
 import { SimDisk } from "../../sim/disk.ts";
 import { readChunks, SECOND, START, Testbed } from "./testing/testbed.ts";
 import { WalRows } from "./wal-rows.ts";
@@ -23,7 +22,7 @@ test("a replica starts without reading rows, and then has the digests of one tha
   }
   const { disk } = restarted;
   const read = disk.read.bind(disk);
-  const gate = deferred<void>();
+  const gate = Promise.withResolvers<void>();
   // The only frame of each part is at its beginning.
   disk.read = async (path, offset, size) => {
     if (path.startsWith("parts/") && offset === 0) await gate.promise;

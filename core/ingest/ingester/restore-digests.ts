@@ -4,7 +4,6 @@
  */
 
 import { Pacer } from "../../lib/concurrency/pacer.ts";
-import { groupBy } from "../../model/maps.ts";
 import { decodeEncodedBlock } from "../../storage/store/open-span.ts";
 import { byKey } from "../recent/planned-chunk.ts";
 import { splitChunks } from "./due-chunks.ts";
@@ -20,7 +19,7 @@ export async function restoreDigests(
 ): Promise<void> {
   const pacer = new Pacer(deps.clock, undefined, "flush");
   const restored = [...lines.chunks.values()].filter(({ partialDigests }) => partialDigests);
-  for (const chunks of groupBy(restored.sort(byKey), ({ stream }) => stream.tenant).values()) {
+  for (const chunks of Map.groupBy(restored.sort(byKey), ({ stream }) => stream.tenant).values()) {
     for (const batch of splitChunks(chunks, BATCH)) {
       if (signal.aborted) return;
       const found = await lines.readChunks(batch, pacer, endPart).catch(() => []);

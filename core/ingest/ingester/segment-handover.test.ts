@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rowsToBlock } from "../../../fixtures/chunk/rows.ts";
 import { portableCodecs as codecs } from "../../lib/compress/codecs.ts";
-import { deferred } from "../../lib/concurrency/deferred.ts";
 import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
@@ -25,7 +24,7 @@ async function flushWithStalledBuild() {
   const clock = new SimClock();
   const deps = { schema: SIM_SCHEMA, codecs, clock, logger: NOOP_LOGGER, meter: NOOP_METER };
   const limits = { forTenant: () => DEFAULT_LIMITS };
-  const built = deferred<void>();
+  const built = Promise.withResolvers<void>();
   const startBuild: StartBuild = () => {
     const build = startInlineBuild(codecs);
     return { ...build, finish: () => built.promise.then(() => build.finish()) };

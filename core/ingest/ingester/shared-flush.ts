@@ -16,7 +16,7 @@ import type { STORED_CHUNKS_REQUEST, STORED_CHUNKS_RESPONSE } from "../../cluste
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
-import { getOrInsert, groupBy } from "../../model/maps.ts";
+import { getOrInsert } from "../../model/maps.ts";
 import { literalTenant, SINGLE_TENANT, type Tenant } from "../../model/tenant.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { RingIdentity } from "../../ports/ring.ts";
@@ -111,7 +111,7 @@ export class SharedFlush {
     const nowMs = clock.ticksMs();
     const isWaiting = ({ deferredMs = -Infinity, urgentSinceMs }: Chunk) =>
       urgentSinceMs === undefined && nowMs - deferredMs < MIN_ASK_INTERVAL_MS;
-    const streams = Array.from(groupBy(chunks, ({ stream }) => stream))
+    const streams = Array.from(Map.groupBy(chunks, ({ stream }) => stream))
       .map(([stream, due]) => ({ stream, chunks: due }))
       .filter((due) => !due.chunks.every(isWaiting));
     // The digests count duplicates until they have been dropped.

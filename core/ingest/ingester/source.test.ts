@@ -5,7 +5,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { createLabels, labelValue, printLabels } from "../../lib/labels/labels.ts";
@@ -58,7 +58,7 @@ async function createSource(lines: readonly Line[]): Promise<IngesterSource> {
 }
 
 test("series, labels and volumes cover exactly the streams that overlap the range", async () => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(arbitraryLine, { maxLength: 12 }),
     arbitraryRange,
     async (lines, range) => {

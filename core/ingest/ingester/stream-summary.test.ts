@@ -6,7 +6,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
@@ -99,7 +99,7 @@ async function queryMetadata({ source }: Server, from: bigint, through: bigint) 
 }
 
 test("a warm cache matches a fresh ingester after each push, flush and release", async () => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(step, { minLength: 1, maxLength: 6 }),
     time,
     time,
@@ -123,7 +123,7 @@ test("a warm cache matches a fresh ingester after each push, flush and release",
 });
 
 test("volume queries apply the range in nanoseconds, and label queries in milliseconds", async () => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(line, { minLength: 1, maxLength: 4 }),
     time,
     time,

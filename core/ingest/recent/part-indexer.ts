@@ -4,7 +4,6 @@
  */
 
 import { type CacheRegion, MemoryCache } from "../../lib/cache/cache.ts";
-import { deferred } from "../../lib/concurrency/deferred.ts";
 import type { MemoryHolder, MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -69,7 +68,7 @@ export class PartIndexer {
   #builds = 0;
   #isStopped = false;
   #updating: Promise<void> | undefined;
-  #caughtUp: ReturnType<typeof deferred<void>> | undefined;
+  #caughtUp: ReturnType<typeof Promise.withResolvers<void>> | undefined;
 
   constructor(lines: RecentLines, deps: PartIndexerDeps) {
     const { memory, cache = new MemoryCache() } = deps;
@@ -116,7 +115,7 @@ export class PartIndexer {
       void this.update();
       return undefined;
     }
-    const { promise } = (this.#caughtUp ??= deferred<void>());
+    const { promise } = (this.#caughtUp ??= Promise.withResolvers<void>());
     return Promise.race([this.update(), promise]);
   }
 

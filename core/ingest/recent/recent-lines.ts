@@ -6,14 +6,12 @@
 import { release } from "../../lib/bytes/release.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { type CacheRegion, MemoryCache } from "../../lib/cache/cache.ts";
-import { deferred } from "../../lib/concurrency/deferred.ts";
 import type { MemoryHolder, MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { hashLabels32 } from "../../lib/labels/stream-pass.ts";
 import { type Corrupt, Unavailable } from "../../model/errors.ts";
 import { FAST_PATHS } from "../../model/fast-paths.ts";
-import { groupBy } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { InMemoryBlock, MsBounds } from "../../ports/log-source.ts";
@@ -77,7 +75,7 @@ export class RecentLines<Stream extends ChunkStream = ChunkStream> {
   readonly #pins = new Set<Pin>();
   /** The buffers that are no longer appended to, and are not yet parts. */
   #sealing: readonly RowBuffer[] = [];
-  #sealed: ReturnType<typeof deferred<void>> | undefined;
+  #sealed: ReturnType<typeof Promise.withResolvers<void>> | undefined;
   #spare: ByteWriter | undefined;
   #partsMemoryBytes = 0;
   #nextCounter = 0;
@@ -170,7 +168,7 @@ export class RecentLines<Stream extends ChunkStream = ChunkStream> {
 
   /** Resolves when the next buffer has become a part, which need not be on the disk yet. */
   whenSealed(): Promise<void> {
-    this.#sealed ??= deferred<void>();
+    this.#sealed ??= Promise.withResolvers<void>();
     return this.#sealed.promise;
   }
 
@@ -263,7 +261,7 @@ export class RecentLines<Stream extends ChunkStream = ChunkStream> {
     const run = new RunCursor(buffer.out.view());
     const declared: PlannedChunk[] = [];
     const live = [...buffer.runs.keys()].filter(({ key }) => this.chunks.has(key));
-    for (const [tenant, chunks] of groupBy(live, ({ stream }) => stream.tenant)) {
+    for (const [tenant, chunks] of Map.groupBy(live, ({ stream }) => stream.tenant)) {
       for (const chunk of chunks.sort(byKey)) {
         for (const offset of buffer.runs.get(chunk)!) writer.add(run.moveTo(offset));
         if (chunk.declarations < DECLARATIONS_PER_CHUNK) {

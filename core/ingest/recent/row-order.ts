@@ -6,7 +6,6 @@
 import { timeOrder, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { Block } from "../../model/block.ts";
-import { groupBy } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { NO_ROW, withoutDuplicates } from "../../storage/chunk/deduplicate.ts";
 import { concatenate } from "../../storage/chunk/merge.ts";
@@ -38,10 +37,10 @@ export async function checkRuns(
   getView: (tenant: Tenant) => ViewDeps,
   pacer: Pacer,
 ): Promise<void> {
-  const byTenant = groupBy([...buffer.uncheckedRuns.keys()], ({ stream }) => stream.tenant);
+  const byTenant = Map.groupBy([...buffer.uncheckedRuns.keys()], ({ stream }) => stream.tenant);
   for (const [tenant, chunks] of byTenant) {
     chunks.sort(byKey);
-    for (let next = 0; next < chunks.length; ) {
+    for (let next = 0; next < chunks.length;) {
       const checks: Check[] = [];
       const requests: RowRequest[] = [];
       for (let bytes = 0; next < chunks.length && bytes < BATCH_BYTES; next++) {

@@ -1,7 +1,7 @@
 /** Tests the reuse and size limits of pooled buffers. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { releaseIdleBuffers, returnBuffer, takeBuffer } from "./buffer-pool.ts";
 
 const SIZE = 300_000;
@@ -32,10 +32,10 @@ test("a foreign buffer is never pooled, and the pool is bounded", () => {
   assert.ok(kept.length > 0 && kept.length * SIZE <= MAX_POOL_BYTES, `${kept.length} were kept`);
 });
 
-test("every buffer has one owner and is at most 25% larger than requested", () => {
+test("every buffer has one owner and is at most 25% larger than requested", async () => {
   // A step takes a buffer of that size, or returns the oldest one if it is 0.
   const step = fc.oneof(fc.integer({ min: 1, max: 3 << 20 }), fc.constantFrom(0, 0, SIZE));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const inUse: Uint8Array[] = [];
       for (const size of steps) {

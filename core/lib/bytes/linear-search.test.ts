@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { findLinear } from "./linear-search.ts";
 import { portableSearch } from "./search.ts";
 
@@ -12,7 +12,7 @@ const toBytes = (text: string) => Uint8Array.from(text, (char) => char.charCodeA
 const letters = (maxLength: number) =>
   fc.string({ unit: fc.constantFrom("a", "b", "A"), maxLength });
 
-test("findLinear() matches String.indexOf within its range", () => {
+test("findLinear() matches String.indexOf within its range", async () => {
   const property = fc.property(
     letters(40),
     letters(6),
@@ -25,10 +25,10 @@ test("findLinear() matches String.indexOf within its range", () => {
       assert.equal(findLinear(toBytes(text), toBytes(pattern), { from, end }), expected);
     },
   );
-  fc.assert(property, { seed: 31, numRuns: 3000 });
+  await fc.assert(property, { seed: 31, numRuns: 3000 });
 });
 
-test("findLinear() compares bytes through the fold table", () => {
+test("findLinear() compares bytes through the fold table", async () => {
   // The table maps "A" to "Z" to lower case.
   const fold = Uint8Array.from({ length: 256 }, (_, byte) =>
     byte >= 0x41 && byte <= 0x5a ? byte + 32 : byte,
@@ -38,7 +38,7 @@ test("findLinear() compares bytes through the fold table", () => {
     const needle = toBytes(pattern.toLowerCase());
     assert.equal(findLinear(toBytes(text), needle, { from: 0, end: text.length, fold }), expected);
   });
-  fc.assert(property, { seed: 32, numRuns: 1000 });
+  await fc.assert(property, { seed: 32, numRuns: 1000 });
 });
 
 test("portableSearch is linear for needles of equal letters", () => {

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { compareTimes, firstRowAt, timeOrder, toLanes } from "./timestamp-lanes.ts";
 
 const timestampArbitrary = fc.oneof(
@@ -14,8 +14,8 @@ const timestampArbitrary = fc.oneof(
 );
 const RUNS = { seed: 7, numRuns: 500 };
 
-test("compareTimes() agrees with BigInt comparison", () => {
-  fc.assert(
+test("compareTimes() agrees with BigInt comparison", async () => {
+  await fc.assert(
     fc.property(timestampArbitrary, timestampArbitrary, (a, b) => {
       const order = compareTimes(toLanes(BigInt64Array.of(a)), 0, toLanes(BigInt64Array.of(b)), 0);
       assert.equal(Math.sign(order), a < b ? -1 : a > b ? 1 : 0);
@@ -24,8 +24,8 @@ test("compareTimes() agrees with BigInt comparison", () => {
   );
 });
 
-test("timeOrder() sorts stably, and returns undefined for sorted input", () => {
-  fc.assert(
+test("timeOrder() sorts stably, and returns undefined for sorted input", async () => {
+  await fc.assert(
     fc.property(fc.array(timestampArbitrary, { maxLength: 60 }), (times) => {
       const order = timeOrder(toLanes(BigInt64Array.from(times)), times.length);
       const expected = times
@@ -44,8 +44,8 @@ test("timeOrder() sorts stably, and returns undefined for sorted input", () => {
   );
 });
 
-test("firstRowAt() finds the lower bound, also for timestamps beyond 64 bits", () => {
-  fc.assert(
+test("firstRowAt() finds the lower bound, also for timestamps beyond 64 bits", async () => {
+  await fc.assert(
     fc.property(
       fc.array(timestampArbitrary, { maxLength: 20 }),
       fc.bigInt({ min: -(2n ** 65n), max: 2n ** 65n }),

@@ -1,5 +1,4 @@
 /** The one place where work waits for memory. Waiters are checked in their order of arrival. */
-import { deferred } from "./deferred.ts";
 import { type Timeout, waitAtMost } from "./timeout.ts";
 
 export interface MemoryWait {
@@ -22,7 +21,7 @@ export class MemoryWaitQueue {
 
   /** Resolves to true once `onReady` has run, and to false on timeout or abort. */
   async wait(waiter: MemoryWait, timeout: Timeout): Promise<boolean> {
-    const ready = deferred<void>();
+    const ready = Promise.withResolvers<void>();
     this.#waiters.set(waiter, ready.resolve);
     this.#check();
     if (!this.#waiters.has(waiter)) return true;

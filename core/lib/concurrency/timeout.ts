@@ -1,7 +1,6 @@
 /** Timeouts on the Clock port. `withTimeout` cancels late work; `waitAtMost` lets it continue. */
 import { Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { deferred } from "./deferred.ts";
 
 export interface Timeout {
   readonly clock: Pick<Clock, "sleep" | "startTimer">;
@@ -25,7 +24,7 @@ export async function withTimeout<T>(
   signal?.throwIfAborted();
   const controller = new AbortController();
   // The timer starts first, so that the synchronous part of the work counts too.
-  const outcome = deferred<{ value: T }>();
+  const outcome = Promise.withResolvers<{ value: T }>();
   const waiting = waitAtMost(timeout, outcome.promise);
   // Wrapping the value distinguishes a result of undefined from a timeout.
   const run = async () => ({ value: await work(controller.signal) });
@@ -42,7 +41,7 @@ export async function waitAtMost<T>(
   promise: Promise<T> | undefined,
 ): Promise<T | undefined> {
   if (promise === undefined) return undefined;
-  const result = deferred<T | undefined>();
+  const result = Promise.withResolvers<T | undefined>();
   const giveUp = () => result.resolve(undefined);
   promise.then(result.resolve, result.reject);
   signal?.addEventListener("abort", giveUp);

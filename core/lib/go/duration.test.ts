@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   goDurationError,
   goDurationSeconds,
@@ -74,9 +74,9 @@ test("printGoDuration() prints as Go does", () => {
   check(-(2n ** 63n), "-2562047h47m16.854775808s");
 });
 
-test("printGoDuration() round-trips through parseGoDuration()", () => {
+test("printGoDuration() round-trips through parseGoDuration()", async () => {
   const anyDuration = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
-  fc.assert(
+  await fc.assert(
     fc.property(anyDuration, (ns) => parseGoDuration(printGoDuration(ns)) === ns),
     { seed: 1 },
   );
@@ -94,11 +94,11 @@ test("goDurationSeconds() converts a duration to fractional seconds", () => {
   check("2000000h", 7.2e9);
 });
 
-test("goDurationSeconds() agrees with parseGoDuration()", () => {
+test("goDurationSeconds() agrees with parseGoDuration()", async () => {
   const text = fc
     .tuple(fc.nat(99_999_999), fc.nat(999_999), fc.constantFrom("ns", "us", "ms", "s", "m"))
     .map(([whole, fraction, unit]) => `${whole}.${fraction}${unit}`);
-  fc.assert(
+  await fc.assert(
     fc.property(text, (duration) => {
       const ns = parseGoDuration(duration);
       const seconds = Number(ns / 1_000_000_000n) + Number(ns % 1_000_000_000n) / 1e9;

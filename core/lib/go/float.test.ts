@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { floatError, formatFixed, formatFloat, formatV, parseGoFloat } from "./float.ts";
 import { roundToDigits } from "./float-digits.ts";
 
@@ -43,8 +43,8 @@ test("formatFloat() never has an exponent", () => {
   check(Infinity, "+Inf");
 });
 
-test("formatFloat() and formatV() read back as the same double", () => {
-  fc.assert(
+test("formatFloat() and formatV() read back as the same double", async () => {
+  await fc.assert(
     fc.property(fc.double(), (value) => {
       assert.ok(Object.is(parseGoFloat(formatFloat(value)), value));
       assert.ok(Object.is(parseGoFloat(formatV(value)), value));

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseRfc3339 } from "./rfc3339.ts";
 import { DEFAULT_LAYOUT, formatTime, RFC3339_NANO } from "./time-layout.ts";
 import { parseTime } from "./time-parse.ts";
@@ -116,11 +116,11 @@ test("parseTime() keeps the zone of the text", () => {
   assert.equal(parsedZone("2023-07-01 12:00 +0000", "UTC"), "UTC");
 });
 
-test("formatTime() round-trips through parseTime()", () => {
+test("formatTime() round-trips through parseTime()", async () => {
   // The maximum is in the year 9987, so every year has four digits.
   const timestamp = fc.bigInt({ min: 0n, max: 253000000000999999999n });
   const zone = fc.constantFrom("UTC", "Europe/Berlin", "America/New_York", "Asia/Kolkata");
-  fc.assert(
+  await fc.assert(
     fc.property(timestamp, zone, (ns, name) => {
       const text = formatTime(ns, RFC3339_NANO, loadZone(name));
       assert.equal(parseTime(RFC3339_NANO, text, loadZone(name)!)?.ns, ns, text);

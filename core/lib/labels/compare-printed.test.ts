@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { compareText } from "../bytes/text.ts";
 import { comparePrinted } from "./compare-printed.ts";
 import { createLabels, printLabels } from "./labels.ts";
@@ -32,10 +32,10 @@ const labels = fc
   .dictionary(fc.constantFrom("a", "a1", "b", "B"), value, { maxKeys: 3 })
   .map((pairs) => createLabels(pairs));
 
-test("comparePrinted() orders label sets like their formatted text", () => {
+test("comparePrinted() orders label sets like their formatted text", async () => {
   const property = fc.property(labels, labels, (a, b) => {
     const expected = Math.sign(compareText(printLabels(a), printLabels(b)));
     assert.equal(Math.sign(comparePrinted(a, b)), expected);
   });
-  fc.assert(property, { seed: 20231204, numRuns: 5000 });
+  await fc.assert(property, { seed: 20231204, numRuns: 5000 });
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Corrupt } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import { type EncodedLabelTable, encodeLabelTable, LabelTable } from "./label-table.ts";
@@ -25,7 +25,7 @@ function readStreams(encoded: EncodedLabelTable) {
   return streams;
 }
 
-test("a table returns all labels of each stream, or those with some names", () => {
+test("a table returns all labels of each stream, or those with some names", async () => {
   const property = fc.property(arbitrarySets, fc.subarray(NAMES), (sets, names) => {
     const streams = readStreams(encodeLabelTable(sets));
     assert.deepEqual(
@@ -37,7 +37,7 @@ test("a table returns all labels of each stream, or those with some names", () =
       sets,
     );
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
 test("a shared pair is written once", () => {
@@ -45,7 +45,7 @@ test("a shared pair is written once", () => {
   assert.equal(encodeLabelTable(new Array(50).fill(labels)).pairs.length, 102);
 });
 
-test("a damaged table is read as other labels, or refused as corrupt", () => {
+test("a damaged table is read as other labels, or refused as corrupt", async () => {
   let refused = 0;
   const part = fc.constantFrom("pairs" as const, "lists" as const);
   const property = fc.property(
@@ -67,6 +67,6 @@ test("a damaged table is read as other labels, or refused as corrupt", () => {
       }
     },
   );
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
   assert.ok(refused > 50, `${refused} tables`);
 });

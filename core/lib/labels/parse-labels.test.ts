@@ -1,7 +1,7 @@
 /** Tests the parser for label sets such as `{app="x"}`, and the cache of its results. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { LabelCache } from "../../ingest/codec/label-cache.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { createLabels, printLabels } from "./labels.ts";
@@ -70,7 +70,7 @@ test("parseLabels() rejects with Prometheus' error texts and positions", () => {
   check('{__name__="x"}', "1:2: parse error: label name __name__ is taken");
 });
 
-test("parseLabels() reads what printLabels() writes", () => {
+test("parseLabels() reads what printLabels() writes", async () => {
   const name = fc
     .stringMatching(/^[a-zA-Z_][a-zA-Z0-9_]{0,8}$/)
     .filter((text) => text !== "__name__");
@@ -78,7 +78,7 @@ test("parseLabels() reads what printLabels() writes", () => {
   const value = fc
     .string({ unit: "binary", maxLength: 12 })
     .filter((text) => !text.includes("\ufffd"));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.dictionary(name, value), (object) => {
       const labels = createLabels(object);
       assert.deepEqual(parseLabels(printLabels(labels)), labels);

@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { StreamId } from "../../model/block.ts";
 import { encodeLabelTable, LabelTable } from "./label-table.ts";
 import { createLabels, labelValue, printLabels } from "./labels.ts";
@@ -48,7 +48,7 @@ function arbitraryStreamLists(fingerprintOf: (labels: string) => bigint) {
 const weakHashInto = (fingerprints: readonly bigint[]) => (text: string) =>
   fingerprints[text.length % fingerprints.length]!;
 
-test("numbersByLabels() distinguishes streams whose fingerprints collide", () => {
+test("numbersByLabels() distinguishes streams whose fingerprints collide", async () => {
   for (const fingerprints of [
     REGULAR_FINGERPRINTS,
     MAPPED_FINGERPRINTS,
@@ -68,11 +68,11 @@ test("numbersByLabels() distinguishes streams whose fingerprints collide", () =>
         ...new Set(sources.flat().map(({ labels }) => printLabels(labels))),
       ]);
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   }
 });
 
-test("numbersByFingerprint() distinguishes streams by labels and fingerprint", () => {
+test("numbersByFingerprint() distinguishes streams by labels and fingerprint", async () => {
   let next = 0;
   const cycleThrough = (fingerprints: readonly bigint[]) => () =>
     fingerprints[next++ % fingerprints.length]!;
@@ -85,11 +85,11 @@ test("numbersByFingerprint() distinguishes streams by labels and fingerprint", (
       const key = ({ labels, fingerprint }: StreamId) => `${fingerprint} ${printLabels(labels)}`;
       assert.deepEqual(toArrays(numbersByFingerprint(sources)), referenceNumbers(sources, key));
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   }
 });
 
-test("streams from a label table are numbered like others", () => {
+test("streams from a label table are numbered like others", async () => {
   const toTable = (list: readonly StreamId[]) => {
     const table = new LabelTable(encodeLabelTable(list.map(({ labels }) => labels)));
     return list.map(({ fingerprint }) => table.nextStream(fingerprint));
@@ -105,7 +105,7 @@ test("streams from a label table are numbered like others", () => {
       assert.deepEqual(toArrays(numbersByFingerprint(mixed)), expected);
       assert.deepEqual(toArrays(numbersByLabels(sources)), expected);
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   }
 });
 
@@ -119,7 +119,7 @@ test("numbersByLabels() matches a stream whose fingerprint is mapped in only one
   assert.deepEqual(toArrays(numbersByFingerprint(sources)), [[0], [1]]);
 });
 
-test("numbersByValue() is correct regardless of earlier calls", () => {
+test("numbersByValue() is correct regardless of earlier calls", async () => {
   // One more name than the cache holds.
   const name = fc.constantFrom("a", "b", "c", "d", "e");
   for (const fingerprints of [REGULAR_FINGERPRINTS, MAPPED_FINGERPRINTS]) {
@@ -140,7 +140,7 @@ test("numbersByValue() is correct regardless of earlier calls", () => {
         }
       },
     );
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   }
 });
 

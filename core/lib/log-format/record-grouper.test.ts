@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { SEPARATE_LINES, TIMED_RECORDS } from "../../../fixtures/traces/records.ts";
 import { RECORDED_TRACES } from "../../../fixtures/traces/traces.ts";
 import { lineLevel } from "./line-level.ts";
@@ -16,9 +16,9 @@ function group(text: string): string[] {
   return records;
 }
 
-test("a record that starts with a time is whole, and has the level of its first line", () => {
+test("a record that starts with a time is whole, and has the level of its first line", async () => {
   const pairs = fc.tuple(fc.constantFrom(...TIMED_RECORDS), fc.constantFrom(...SEPARATE_LINES));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(pairs, { minLength: 1 }), (list) => {
       const records = list.flat();
       const found = group(records.map(({ text }) => text).join("\n"));
@@ -68,9 +68,9 @@ test("a line after a pause starts a record", () => {
   assert.deepEqual(records, [[ROUTINE], ["listening"]]);
 });
 
-test("any lines are emitted once and in order", () => {
+test("any lines are emitted once and in order", async () => {
   const known = [...TIMED_RECORDS, ...SEPARATE_LINES].flatMap(({ text }) => text.split("\n"));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(fc.constantFrom(...known), fc.string())), (lines) => {
       assert.equal(group(lines.join("\n")).join("\n"), lines.join("\n"));
     }),

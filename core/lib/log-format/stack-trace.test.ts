@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { RECORDED_TRACES } from "../../../fixtures/traces/traces.ts";
 import {
   findStackTraces,
@@ -56,23 +56,23 @@ test("a trace that is repeated at once is two groups", () => {
   for (const { lines } of RECORDED_TRACES) assertGroups([lines.join("\n"), lines.join("\n")]);
 });
 
-test("generated logs keep their traces and their ordinary lines", () => {
+test("generated logs keep their traces and their ordinary lines", async () => {
   const section = fc.tuple(
     fc.array(fc.constantFrom(...ORDINARY_LINES), { minLength: 1, maxLength: 6 }),
     fc.constantFrom(...RECORDED_TRACES.map(({ lines }) => lines.join("\n"))),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(section), (sections) => assertGroups(sections.flat(2))),
     { seed: 1, numRuns: 300 },
   );
 });
 
-test("shuffled and random lines are all emitted, in order", () => {
+test("shuffled and random lines are all emitted, in order", async () => {
   const line = fc.oneof(
     fc.constantFrom(...RECORDED_TRACES.flatMap(({ lines }) => lines)),
     fc.string(),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(line, { size: "medium" }), (lines) => {
       assert.equal(group(lines).join("\n"), lines.join("\n"));
     }),

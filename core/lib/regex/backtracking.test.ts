@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { getChildren, type Node } from "./ast.ts";
 import { estimateBacktrackingCost } from "./backtracking.ts";
 import { getCharRanges } from "./factor.ts";
@@ -29,7 +29,7 @@ const textArbitrary = fc.oneof(
   fc.string({ unit: fc.constantFrom("a", "b", "x"), maxLength: 30 }),
 );
 
-test("estimateBacktrackingCost() bounds the steps from one start position", () => {
+test("estimateBacktrackingCost() bounds the steps from one start position", async () => {
   let bounded = 0;
   const property = fc.property(
     patternArbitrary,
@@ -48,7 +48,7 @@ test("estimateBacktrackingCost() bounds the steps from one start position", () =
       }
     },
   );
-  fc.assert(property, { seed: 41, numRuns: 3000 });
+  await fc.assert(property, { seed: 41, numRuns: 3000 });
   assert.ok(bounded > 500, `${bounded} patterns had a bound`);
 });
 

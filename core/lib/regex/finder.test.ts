@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { cpuUsage } from "node:process";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { RE2JS } from "re2js";
 import { rounds } from "../../../fixtures/rounds.ts";
 import { LimitExceeded } from "../../model/errors.ts";
@@ -50,7 +50,7 @@ function createFinder(source: string, tableCapacity?: number): Finder {
 
 /** Yields all successive matches in the text. */
 function* findAll(search: TextSearch): Generator<RegexMatch> {
-  for (let from = 0; from <= search.text.length; ) {
+  for (let from = 0; from <= search.text.length;) {
     const match = search.find(from);
     if (match === undefined) return;
     yield match;
@@ -61,7 +61,7 @@ function* findAll(search: TextSearch): Generator<RegexMatch> {
 function findWithRe2(source: string, input: string): RegexMatch[] {
   const matcher = RE2JS.compile(source).matcher(input);
   const matches: RegexMatch[] = [];
-  for (let from = 0; from <= input.length && matcher.find(from); ) {
+  for (let from = 0; from <= input.length && matcher.find(from);) {
     const groups = Array.from({ length: matcher.groupCount() + 1 }, (_, group) => {
       return matcher.group(group) ?? undefined;
     });
@@ -81,7 +81,7 @@ function nextSearchOffset(input: string, from: number, { end }: { end: number })
   return end > from ? end : from + (input.codePointAt(from)! > 0xffff ? 2 : 1);
 }
 
-test("find() gives all matches and groups that re2js gives", () => {
+test("find() gives all matches and groups that re2js gives", async () => {
   const property = fc.property(
     patternArbitrary,
     fc.array(text, { maxLength: 4 }),
@@ -97,10 +97,10 @@ test("find() gives all matches and groups that re2js gives", () => {
       }
     },
   );
-  fc.assert(property, { seed: 21, numRuns: rounds(3000) });
+  await fc.assert(property, { seed: 21, numRuns: rounds(3000) });
 });
 
-test("find() is independent of table capacity and of interleaved searches", () => {
+test("find() is independent of table capacity and of interleaved searches", async () => {
   const long = fc.array(text, { minLength: 20, maxLength: 60 }).map((parts) => parts.join(""));
   const property = fc.property(patternArbitrary, long, long, (source, left, right) => {
     const defaultTable = createFinder(source);
@@ -108,7 +108,7 @@ test("find() is independent of table capacity and of interleaved searches", () =
     const iterators = [smallTable.startSearch(left), smallTable.startSearch(right)].map(findAll);
     const found: RegexMatch[][] = [[], []];
     // Take one match from each search in turn, until both are exhausted.
-    for (let hasMore = true; hasMore; ) {
+    for (let hasMore = true; hasMore;) {
       hasMore = false;
       for (const [side, matches] of iterators.entries()) {
         const { value, done } = matches.next();
@@ -120,7 +120,7 @@ test("find() is independent of table capacity and of interleaved searches", () =
     assert.deepEqual(found[0], [...findAll(defaultTable.startSearch(left))], source);
     assert.deepEqual(found[1], [...findAll(defaultTable.startSearch(right))], source);
   });
-  fc.assert(property, { seed: 22, numRuns: rounds(400) });
+  await fc.assert(property, { seed: 22, numRuns: rounds(400) });
 });
 
 /** Returns a repeatable text of "a" and "b" from a linear congruential generator. */
@@ -161,7 +161,7 @@ test("scan() takes linear time for patterns that scan far ahead", () => {
       const input = make(size);
       return () => {
         let count = 0;
-        for (const match = regex.scan(input); match.next(); ) count += 1;
+        for (const match = regex.scan(input); match.next();) count += 1;
         assert.ok(count >= size / 2, source);
       };
     };

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { RE2JS } from "re2js";
 import { BadRequest } from "../../model/errors.ts";
 import type { Node } from "./ast.ts";
@@ -120,7 +120,7 @@ test("parseRegex() rejects invalid patterns with Go's messages", () => {
   assertRejected(deep, `expression nests too deeply: \`${deep}\``);
 });
 
-test("parseRegex() accepts and rejects like re2js, with the same messages", () => {
+test("parseRegex() accepts and rejects like re2js, with the same messages", async () => {
   const pieces = [
     ..."a b ( ) (?: (?i) (?P<n> (?<m> (?s: (?i-s: (?- | * + ? {2} {2,} {1,3} { } [ ] [^ -".split(
       " ",
@@ -153,7 +153,7 @@ test("parseRegex() accepts and rejects like re2js, with the same messages", () =
       pattern,
     );
   });
-  fc.assert(property, { seed: 71, numRuns: 5000 });
+  await fc.assert(property, { seed: 71, numRuns: 5000 });
 });
 
 test("getGroupNames() returns the names by index", () => {

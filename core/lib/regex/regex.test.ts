@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { RE2JS } from "re2js";
 import { BadRequest } from "../../model/errors.ts";
 import { compileRegex } from "./regex.ts";
@@ -60,7 +60,7 @@ const text = fc
   )
   .map((parts) => parts.join(""));
 
-test("test(), testBytes() and literals agree with re2js", () => {
+test("test(), testBytes() and literals agree with re2js", async () => {
   const property = fc.property(pattern, fc.array(text, { maxLength: 6 }), (source, texts) => {
     const oracle = RE2JS.compile(source);
     const regex = compileRegex(source);
@@ -79,17 +79,17 @@ test("test(), testBytes() and literals agree with re2js", () => {
       assert.ok(!found || regex.literals.length === 0 || containsLiteral, where);
     }
   });
-  fc.assert(property, { seed: 11, numRuns: 500 });
+  await fc.assert(property, { seed: 11, numRuns: 500 });
 });
 
-test("exec() gives the leftmost match and its groups as re2js does", () => {
+test("exec() gives the leftmost match and its groups as re2js does", async () => {
   const property = fc.property(pattern, text, (source, input) => {
     const match = RE2JS.compile(source).exec(input);
     const expected = match === null ? undefined : [...match];
     const found = compileRegex(source).exec(input);
     assert.deepEqual(found && [...found], expected, `${source} in ${input}`);
   });
-  fc.assert(property, { seed: 12, numRuns: 1000 });
+  await fc.assert(property, { seed: 12, numRuns: 1000 });
 });
 
 test("exec() returns undefined for a group that did not participate", () => {

@@ -3,12 +3,12 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { SubstringSearch } from "./substring-search.ts";
 
 const ENCODER = new TextEncoder();
 
-test("SubstringSearch agrees with String.indexOf within its range", () => {
+test("SubstringSearch agrees with String.indexOf within its range", async () => {
   const letters = fc.string({ unit: fc.constantFrom("a", "b", "é"), maxLength: 24 });
   const needle = fc.string({ unit: fc.constantFrom("a", "b", "é"), maxLength: 4 });
   const property = fc.property(letters, needle, letters, (text, pattern, padding) => {
@@ -19,7 +19,7 @@ test("SubstringSearch agrees with String.indexOf within its range", () => {
     const search = new SubstringSearch(ENCODER.encode(pattern));
     assert.equal(search.indexOf(bytes, start, bytes.length - start), offset);
   });
-  fc.assert(property, { seed: 21, numRuns: 2000 });
+  await fc.assert(property, { seed: 21, numRuns: 2000 });
 });
 
 test("indexOf() gives up on needles that cause quadratic comparisons", () => {

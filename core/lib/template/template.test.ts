@@ -1,7 +1,7 @@
 /** Tests the template language, Go's error messages, and the limits that Go lacks. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { LimitExceeded } from "../../model/errors.ts";
 import { compileTemplate } from "./template.ts";
 import { TemplateError } from "./template-error.ts";
@@ -308,7 +308,7 @@ test("escaped bytes that form a rune equal that rune", () => {
   expectOutput('{{ "\\xff" }}', "\ufffd");
 });
 
-test("a random template gives output, a template error or a limit error", () => {
+test("a random template gives output, a template error or a limit error", async () => {
   const words = [
     ..."{{ }} {{ }} {{- -}} .a .b .json $x $ := = | , ( ) nil true 1 1.5 \"s\" `%d` 'c' end else".split(
       " ",
@@ -336,7 +336,7 @@ test("a random template gives output, a template error or a limit error", () => 
       assert.ok(error instanceof TemplateError || error instanceof LimitExceeded, source);
     }
   });
-  fc.assert(property, { seed: 61, numRuns: 5000 });
+  await fc.assert(property, { seed: 61, numRuns: 5000 });
   assert.ok(succeeded > 20, `${succeeded} templates ran`);
 });
 

@@ -1,10 +1,10 @@
 /** Tests the linear-time string search against the built-in String methods. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { includesText, splitText } from "./text-search.ts";
 
-test("includesText() and splitText() match String.includes and String.split, including for long needles", () => {
+test("includesText() and splitText() match String.includes and String.split, including for long needles", async () => {
   const letters = fc.string({ unit: fc.constantFrom("a", "b", "é"), maxLength: 6 });
   const times = fc.nat(12);
   const property = fc.property(letters, times, fc.array(letters), (piece, count, others) => {
@@ -15,7 +15,7 @@ test("includesText() and splitText() match String.includes and String.split, inc
     assert.deepEqual(splitText(text, needle), text.split(needle));
     assert.deepEqual(splitText(text, `${needle}!`), [text]);
   });
-  fc.assert(property, { seed: 5, numRuns: 1000 });
+  await fc.assert(property, { seed: 5, numRuns: 1000 });
 });
 
 test("searching for a long, repetitive needle takes linear time", () => {

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decodeSanitized, decodeText, hashText, sanitizeText, ValueCache } from "./decode-text.ts";
 
 const bytes = (...list: number[]): Uint8Array => Uint8Array.from(list);
@@ -27,11 +27,11 @@ test("decodeSanitized() replaces invalid bytes and U+FFFD with spaces", () => {
   assert.equal(sanitizeText("x\ufffd"), "x ");
 });
 
-test("ValueCache returns the decoded text and its hash", () => {
+test("ValueCache returns the decoded text and its hash", async () => {
   const cache = new ValueCache();
   const encoder = new TextEncoder();
   const short = fc.string({ maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(short, fc.string({ unit: "grapheme", maxLength: 60 })), (text) => {
       const input = encoder.encode(`<${text}>`);
       assert.equal(cache.getVerbatim(input, 1, input.length - 1), text);

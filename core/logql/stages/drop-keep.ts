@@ -3,7 +3,6 @@
  * a, b="x"`. A regex matcher must match the whole value.
  */
 import { type CompiledMatcher, compileMatcher } from "../../lib/labels/matcher.ts";
-import { groupBy } from "../../model/maps.ts";
 import type { NamesStage } from "../syntax/ast-stages.ts";
 import { DETAILS, ERROR, PRESERVE } from "./error-labels.ts";
 import type { LabelBuilder } from "./label-builder.ts";
@@ -45,7 +44,7 @@ export class KeepStage implements RowStage {
   readonly #preserveErrorId: number;
 
   constructor(stage: NamesStage, names: NameTable) {
-    this.#selectors = groupBy(compileSelectors(stage, names), ({ id }) => id);
+    this.#selectors = Map.groupBy(compileSelectors(stage, names), ({ id }) => id);
     this.#preserveErrorId = names.id(PRESERVE);
   }
 

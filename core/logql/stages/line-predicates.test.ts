@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import type { Block } from "../../model/block.ts";
 import { compileLineFilter } from "./line-filter.ts";
@@ -45,11 +45,11 @@ test("a match in the bytes between lines, or across a line boundary, is ignored"
   check(["", ""], "ab", []);
 });
 
-test("block search matches line-by-line search", () => {
+test("block search matches line-by-line search", async () => {
   const text = fc.string({ unit: fc.constantFrom("a", "b", "é"), maxLength: 6 });
   const lines = fc.array(text, { minLength: 1, maxLength: 40 });
   const needle = fc.string({ unit: fc.constantFrom("a", "b"), minLength: 1, maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(lines, needle, text, fc.boolean(), (rows, substring, filler, keepsMatches) => {
       const block = blockOfLines(rows, filler);
       const expected = rows.flatMap((row, index) =>

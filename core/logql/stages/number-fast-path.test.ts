@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { QUANTITIES } from "./quantity.ts";
 
 const amount = fc.oneof(
@@ -21,9 +21,9 @@ const unit = fc.constantFrom(
 );
 
 for (const [kind, { parseFast, parse }] of Object.entries(QUANTITIES)) {
-  test(`${kind}: the fast path agrees with the full parser or returns NaN`, () => {
+  test(`${kind}: the fast path agrees with the full parser or returns NaN`, async () => {
     let count = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(amount, unit, (digits, suffix) => {
         const text = digits + suffix;
         // The brackets lie outside the parsed range, and check that the parser stays within it.

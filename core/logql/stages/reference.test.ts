@@ -6,7 +6,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { rounds } from "../../../fixtures/rounds.ts";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
@@ -191,8 +191,8 @@ const logQuery: fc.Arbitrary<LogExpr> = fc
   .array(stage, { maxLength: 5 })
   .map((stages) => parseQuery(`{app="x"} ${stages.join(" ")}`) as LogExpr);
 
-test("the block pipeline matches the line-by-line reference", LONG_TIMEOUT, () => {
-  fc.assert(
+test("the block pipeline matches the line-by-line reference", LONG_TIMEOUT, async () => {
+  await fc.assert(
     fc.property(logQuery, entries, (expr, rows) => {
       const expected = rows.flatMap((row, index) => {
         const kept = evaluate(expr, STREAM, row);
@@ -204,8 +204,8 @@ test("the block pipeline matches the line-by-line reference", LONG_TIMEOUT, () =
   );
 });
 
-test("results are the same for split, backward and scattered rows", LONG_TIMEOUT, () => {
-  fc.assert(
+test("results are the same for split, backward and scattered rows", LONG_TIMEOUT, async () => {
+  await fc.assert(
     fc.property(logQuery, entries, fc.nat(20), (expr, rows, cut) => {
       const block = blockOf(rows);
       const all = runPipeline(expr, block);
@@ -225,7 +225,7 @@ test("results are the same for split, backward and scattered rows", LONG_TIMEOUT
   );
 });
 
-test("parser hints do not change results for well-formed lines", LONG_TIMEOUT, () => {
+test("parser hints do not change results for well-formed lines", LONG_TIMEOUT, async () => {
   const wellFormed = fc.array(
     fc.record({
       time: fc.constant(0n),
@@ -248,7 +248,7 @@ test("parser hints do not change results for well-formed lines", LONG_TIMEOUT, (
     '| c_v!=""',
     '| a_v="12" and c_v="x"',
   );
-  fc.assert(
+  await fc.assert(
     fc.property(wellFormed, filter, fc.boolean(), (rows, stages, groupsByMany) => {
       const query = `{app="x"} | json ${stages}`;
       const names = groupsByMany ? ["a_v", "p_v", "sm", "app"] : ["c_v"];

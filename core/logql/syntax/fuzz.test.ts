@@ -5,7 +5,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc, { type Arbitrary } from "fast-check";
+import type { Arbitrary } from "fast-check";
+import * as fc from "fast-check";
 import { rounds } from "../../../fixtures/rounds.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { lex } from "./lexer.ts";
@@ -24,17 +25,17 @@ drop keep rate( count_over_time( quantile_over_time( vector( sum sum( topk( labe
 5 0.5 1e3 5m 1.5h 10KB --strict --arrays {a="b"} rate({a="b"}[1m]) |="x" |a=1 distinct sort first last desc of
 variants( # // /* */ ' é 😀 \u0000 \ufeff @`.split(/\s+/);
 
-test("parseQuery() handles any sequence of tokens", () => {
+test("parseQuery() handles any sequence of tokens", async () => {
   const words = fc.array(fc.constantFrom(...WORDS, "\n"), { maxLength: 14 });
-  fuzz(
+  await fuzz(
     fc.tuple(words, fc.constantFrom("", " ")).map(([list, blank]) => list.join(blank)),
     { seed: 3 },
   );
 });
 
-test("parseQuery() handles mutated queries", () => {
+test("parseQuery() handles mutated queries", async () => {
   const position = fc.nat(10_000);
-  fuzz(
+  await fuzz(
     fc
       .tuple(queryTreeArbitrary, position, fc.nat(6), fc.constantFrom("", "", ...WORDS))
       .map(([tree, offset, size, word]) => {
@@ -46,13 +47,13 @@ test("parseQuery() handles mutated queries", () => {
   );
 });
 
-test("parseQuery() handles arbitrary text", () => {
-  fuzz(fc.string({ unit: "binary", maxLength: 40 }), { seed: 5 });
-  fuzz(fc.string({ unit: "grapheme-ascii", maxLength: 40 }), { seed: 6 });
+test("parseQuery() handles arbitrary text", async () => {
+  await fuzz(fc.string({ unit: "binary", maxLength: 40 }), { seed: 5 });
+  await fuzz(fc.string({ unit: "grapheme-ascii", maxLength: 40 }), { seed: 6 });
 });
 
-function fuzz(texts: Arbitrary<string>, { seed }: { seed: number }): void {
-  fc.assert(fc.property(texts, assertParsersAgree), { numRuns: RUNS, seed });
+async function fuzz(texts: Arbitrary<string>, { seed }: { seed: number }): Promise<void> {
+  await fc.assert(fc.property(texts, assertParsersAgree), { numRuns: RUNS, seed });
 }
 
 function assertParsersAgree(text: string): void {

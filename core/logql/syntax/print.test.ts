@@ -3,15 +3,15 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { rounds } from "../../../fixtures/rounds.ts";
 import { parseQuery } from "./parse.ts";
 import { prettyExpr } from "./pretty.ts";
 import { printExpr, printStage } from "./print.ts";
 import { queryTreeArbitrary } from "./testing/trees.ts";
 
-test("parseQuery() of printExpr() is the same tree", () => {
-  fc.assert(
+test("parseQuery() of printExpr() is the same tree", async () => {
+  await fc.assert(
     fc.property(queryTreeArbitrary, (tree) => {
       assert.deepEqual(parseQuery(printExpr(tree)), tree);
     }),
@@ -19,8 +19,8 @@ test("parseQuery() of printExpr() is the same tree", () => {
   );
 });
 
-test("parseQuery() of prettyExpr() is the same tree", () => {
-  fc.assert(
+test("parseQuery() of prettyExpr() is the same tree", async () => {
+  await fc.assert(
     fc.property(queryTreeArbitrary, (tree) => {
       assert.equal(printExpr(parseQuery(prettyExpr(tree))), printExpr(tree));
     }),

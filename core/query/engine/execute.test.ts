@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
@@ -95,7 +95,7 @@ function flattenLines(result: QueryResult): string[] {
 
 test("a log query equals filtering, sorting and truncating the entries", () =>
   fc.assert(
-    fc.asyncProperty(
+    fc.property(
       entries,
       fc.integer({ min: 1, max: 30 }),
       fc.constantFrom("forward", "backward"),
@@ -133,7 +133,7 @@ test("a log query equals filtering, sorting and truncating the entries", () =>
 
 test("without ties, a backward query is the reverse of the forward one", () =>
   fc.assert(
-    fc.asyncProperty(entries, fc.integer({ min: 1, max: 9 }), async (input, blockRows) => {
+    fc.property(entries, fc.integer({ min: 1, max: 9 }), async (input, blockRows) => {
       // Keep one entry per timestamp, so that there are no ties.
       const times = new Set<bigint>();
       const unique = input.filter(({ time }) => !times.has(time) && times.add(time) !== undefined);
@@ -164,7 +164,7 @@ const METRIC_QUERIES = [
 
 test("block boundaries do not affect a metric result", () =>
   fc.assert(
-    fc.asyncProperty(
+    fc.property(
       entries,
       fc.constantFrom(...METRIC_QUERIES),
       fc.array(fc.integer({ min: 1, max: 7 }), { minLength: 1, maxLength: 5 }),
@@ -185,7 +185,7 @@ test("block boundaries do not affect a metric result", () =>
 
 test("each step of a range query is the instant query at its time", () =>
   fc.assert(
-    fc.asyncProperty(entries, fc.constantFrom(...METRIC_QUERIES), async (input, query) => {
+    fc.property(entries, fc.constantFrom(...METRIC_QUERIES), async (input, query) => {
       const scanner = new MemoryScanner(input, { blockRows: 6 });
       const matrix = await runQuery(query, scanner);
       assert.equal(matrix.kind, "matrix");

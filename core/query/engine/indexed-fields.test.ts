@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { rounds } from "../../../fixtures/rounds.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import type { QueryResult } from "../../model/result.ts";
@@ -100,7 +100,7 @@ for (const [parser, formatLine] of [
 ] as const) {
   test(`${parser}: field columns give the same results as the text`, () =>
     fc.assert(
-      fc.asyncProperty(
+      fc.property(
         arbitraryEntries(formatLine),
         fc.constantFrom(...buildQueries(parser)),
         fc.integer({ min: 100, max: 3000 }),

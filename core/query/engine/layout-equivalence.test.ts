@@ -5,7 +5,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { rounds } from "../../../fixtures/rounds.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import type { QueryResult } from "../../model/result.ts";
@@ -104,7 +104,7 @@ const METRIC_QUERIES = [
 
 test("a log query returns the same lines for any storage layout", () =>
   fc.assert(
-    fc.asyncProperty(
+    fc.property(
       entries,
       layouts,
       fc.constantFrom(...LOG_QUERIES),
@@ -123,7 +123,7 @@ test("a log query returns the same lines for any storage layout", () =>
 
 test("a metric query returns the same samples for any storage layout and task size", () =>
   fc.assert(
-    fc.asyncProperty(
+    fc.property(
       entries,
       layouts,
       fc.constantFrom(...METRIC_QUERIES),
@@ -139,7 +139,7 @@ test("a metric query returns the same samples for any storage layout and task si
 
 test("a log query over a subrange returns that part of the full result", () =>
   fc.assert(
-    fc.asyncProperty(
+    fc.property(
       entries,
       layouts,
       fc.constantFrom(...LOG_QUERIES),
@@ -161,7 +161,7 @@ test("a log query over a subrange returns that part of the full result", () =>
 
 test("log queries over adjacent ranges together return the full result", () =>
   fc.assert(
-    fc.asyncProperty(
+    fc.property(
       entries,
       layouts,
       fc.constantFrom(...LOG_QUERIES),

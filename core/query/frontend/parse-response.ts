@@ -6,7 +6,6 @@ import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { byName } from "../../lib/labels/labels.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
-import { groupBy } from "../../model/maps.ts";
 import type { QueryResult, ResultStream } from "../../model/result.ts";
 import { addWarning, newScanStats } from "../../model/stats.ts";
 import { nsToMs } from "../../model/time.ts";
@@ -127,7 +126,7 @@ function readNumber(text: string): number {
  * the entries into one stream per full label set.
  */
 function readStream({ stream, values }: JsonStream): ResultStream[] {
-  const groups = groupBy(values, ([, , categories = {}]) => JSON.stringify(categories));
+  const groups = Map.groupBy(values, ([, , categories = {}]) => JSON.stringify(categories));
   return Array.from(groups.values(), (group) => {
     const categories = group[0]![2] ?? {};
     const metadata = parseResponseLabels(categories.structuredMetadata ?? {});

@@ -10,7 +10,6 @@ import { fromBase64 } from "../../lib/bytes/binary-text.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
-import { groupBy } from "../../model/maps.ts";
 import type { ResultEntry } from "../../model/result.ts";
 import { resultSeries, streamLabels } from "../../model/result.ts";
 import { msToNs } from "../../model/time.ts";
@@ -160,7 +159,7 @@ function queryResponse(
   const { direction, limit } = (message.streams ?? message.instant)!;
   const sign = direction === DIRECTIONS.forward ? 1 : -1;
   const isCategorized = message.metadata[ENCODING_FLAGS]?.includes("categorize-labels");
-  const groups = groupBy(result.streams, ({ labels, entries }) =>
+  const groups = Map.groupBy(result.streams, ({ labels, entries }) =>
     printLabels(isCategorized ? streamLabels(labels, entries[0]!) : labels),
   );
   const streams = Array.from(groups, ([labels, parts]) => {

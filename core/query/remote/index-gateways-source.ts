@@ -12,7 +12,6 @@ import { Quorum, unaryCall } from "../../cluster/rpc/quorum.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import type { StreamId } from "../../model/block.ts";
 import { BadRequest, TooManyStreams, Unavailable } from "../../model/errors.ts";
-import { groupBy } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type {
   LogSource,
@@ -83,7 +82,7 @@ export class IndexGatewaysSource implements LogSource {
       return decodeStreamChunks(response.streams, this.#streamCache).map(withSpans);
     }
     const streams = new Map((await this.series(select)).map((item) => [item.fingerprint, item]));
-    const groups = groupBy(response.refs, ({ fingerprint }) => fingerprint);
+    const groups = Map.groupBy(response.refs, ({ fingerprint }) => fingerprint);
     const all = Array.from(groups, async ([fingerprint, chunkRefs]) => {
       const refs = chunkRefs.map((item) =>
         toUnsizedRef({ ...item, fromMs: item.from, throughMs: item.through }),

@@ -5,7 +5,6 @@
  */
 
 import { checkPassSize, hashLabels32 } from "../../lib/labels/stream-pass.ts";
-import { groupBy } from "../../model/maps.ts";
 import { msToNs, nsToMsCeil, startOfMs } from "../../model/time.ts";
 import type { ReadHints, StreamSpans, UnlistedStreams } from "../../ports/log-source.ts";
 import { addRange, hasRow, newBitmap } from "../../storage/segment/row-set.ts";
@@ -63,7 +62,7 @@ export async function listChunks(
   const outlined = [...confirmed].filter(([{ outlines }]) => outlines.length > 0);
   if (outlined.length === 0) return { value };
   const listRest = async (stored: readonly StreamSpans[]) => {
-    const byHash = groupBy(stored, ({ stream }) => stream.hash32 ?? hashLabels32(stream));
+    const byHash = Map.groupBy(stored, ({ stream }) => stream.hash32 ?? hashLabels32(stream));
     const parts = outlined.map(([listing, positions]) => separate(listing, positions, byHash));
     const copies = await Promise.all(
       parts.map(({ listing, overlapping }) => requestOwned(listing, overlapping, options)),

@@ -11,7 +11,6 @@ import { handleUnary } from "../../cluster/rpc/call.ts";
 import type { SCHEDULER } from "../../cluster/rpc/methods.ts";
 import { fnv1 } from "../../lib/bytes/fnv1.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
-import { deferred } from "../../lib/concurrency/deferred.ts";
 import { unlessAborted } from "../../lib/concurrency/unless-aborted.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
@@ -76,7 +75,7 @@ export class RequestQueue<Message, Reply> {
     createMessage: () => Message,
     signal: AbortSignal,
   ): Promise<Reply | undefined> {
-    const { promise, resolve } = deferred<Reply | undefined>();
+    const { promise, resolve } = Promise.withResolvers<Reply | undefined>();
     const request = { path, signal, createMessage, resolve };
     this.#tenants.add(request, path);
     for (const [wake, querier] of this.#idleStreams) {

@@ -14,7 +14,6 @@ import {
   type SCHEDULER_TO_FRONTEND,
 } from "../../cluster/rpc/scheduler.ts";
 import { AsyncQueue } from "../../lib/concurrency/async-queue.ts";
-import { deferred } from "../../lib/concurrency/deferred.ts";
 import { unlessAborted } from "../../lib/concurrency/unless-aborted.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
@@ -100,7 +99,7 @@ export class SchedulerClient implements Queriers {
       httpRequest,
       queuePath: parseQueuePath(httpRequest),
     };
-    const delivery = deferred<HttpResponseMessage | undefined>();
+    const delivery = Promise.withResolvers<HttpResponseMessage | undefined>();
     this.#pending.set(queryID, delivery.resolve);
     let stream: Stream | undefined;
     try {

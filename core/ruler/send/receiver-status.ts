@@ -1,7 +1,6 @@
 /** The last delivery and the last error of each receiver, as tenants may see them. */
 
 import { MASK } from "../../config/mask.ts";
-import { groupBy } from "../../model/maps.ts";
 import type { AlertTarget } from "./alert-targets.ts";
 
 /** Times are Unix milliseconds, and 0 for never. */
@@ -47,7 +46,7 @@ export function receiversJson(
   warnings: readonly string[] = [],
 ): string {
   const toTime = (ms: number) => (ms === 0 ? undefined : new Date(ms).toISOString());
-  const byReceiver = groupBy(reports, ({ kind, address }) => `${kind} ${address}`);
+  const byReceiver = Map.groupBy(reports, ({ kind, address }) => `${kind} ${address}`);
   const receivers = Array.from(byReceiver.values(), (same) => {
     const { kind, address, failedAtMs, error } = same.toSorted(
       (a, b) => b.failedAtMs - a.failedAtMs,

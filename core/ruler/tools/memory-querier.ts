@@ -11,7 +11,6 @@ import type { Entry } from "../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { Bug } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
-import { groupBy } from "../../model/maps.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { LogSource, StreamSpans } from "../../ports/log-source.ts";
 import { Querier } from "../../query/engine/querier.ts";
@@ -23,7 +22,7 @@ export interface InputLine extends Entry {
 }
 
 export function createMemoryQuerier(lines: readonly InputLine[], clock: Clock): RunQuery {
-  const byStream = groupBy(lines, ({ labels }) => labelsKey(labels));
+  const byStream = Map.groupBy(lines, ({ labels }) => labelsKey(labels));
   const all = [...byStream.values()].map(toStreamSpans);
   const unsupported = () =>
     Promise.reject(new Bug("index queries are not supported in rule tests"));

@@ -1,7 +1,7 @@
 /** Tests the JSON encoding of query responses: structure, escapes and numbers. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { fakeQueryResponse } from "../../../fixtures/http/fakes.ts";
 import { jsonLabels, jsonStreamLabels, quoteJson } from "../../lib/go/json-text.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
@@ -102,12 +102,12 @@ test("stream labels, structured metadata and tail labels use the same escaping",
   );
 });
 
-test("HTML characters are escaped in lines and metric labels, but not in stream labels", () => {
+test("HTML characters are escaped in lines and metric labels, but not in stream labels", async () => {
   const text = 'a<b>&"\\\n\u2028';
   assert.equal(quoteJson(text), '"a\\u003cb\\u003e\\u0026\\"\\\\\\n\\u2028"');
   assert.equal(jsonStreamLabels([["k", 'a<b>&"\n']]), '{"k":"a<b>&\\"\\n"}');
   assert.equal(jsonLabels([["k", "<"]]), '{"k":"\\u003c"}');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: "binary" }), (input) => {
       const json = quoteJson(input);
       assert.equal(JSON.parse(json), input);
@@ -117,8 +117,8 @@ test("HTML characters are escaped in lines and metric labels, but not in stream 
   );
 });
 
-test("a long response is encoded in pieces that join to the same JSON", () => {
-  fc.assert(
+test("a long response is encoded in pieces that join to the same JSON", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(400), fc.nat(3000)), { maxLength: 4 }), (sizes) => {
       const streams = sizes.map(([count, size], index) =>
         stream(

@@ -1,7 +1,7 @@
 /** Tests that cached label JSON equals freshly encoded JSON. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { jsonLabels } from "../../lib/go/json-text.ts";
 import { LabelJsonCache } from "./label-json-cache.ts";
 
@@ -12,8 +12,8 @@ const arbitraryText = fc.oneof(
 );
 const arbitraryLabels = fc.array(fc.tuple(arbitraryText, arbitraryText), { maxLength: 5 });
 
-test("the cache returns the right JSON on a miss, on a hit and after eviction", () => {
-  fc.assert(
+test("the cache returns the right JSON on a miss, on a hit and after eviction", async () => {
+  await fc.assert(
     fc.property(
       fc.array(arbitraryLabels, { maxLength: 10 }),
       fc.integer({ min: 0, max: 200 }),

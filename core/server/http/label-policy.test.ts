@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { getCallTenant, getPushTenant } from "../../cluster/rpc/call-metadata.ts";
 import { compileSelectors, printLabelPolicy } from "../../lib/labels/label-policy.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
@@ -58,7 +58,7 @@ test("a stream is visible exactly if both the credential and the header permit i
   const sizes = { minLength: 1, maxLength: 2 };
   const selectors = fc.array(fc.array(matcher, sizes), sizes);
   const streams = values.flatMap((a) => values.map((b) => createLabels({ a, b })));
-  const property = fc.asyncProperty(selectors, selectors, async (granted, requested) => {
+  const property = fc.property(selectors, selectors, async (granted, requested) => {
     const request = createRequest(printLabelPolicy(new Map([[TENANT, requested]])));
     await authenticate(request, createGrants({ ...READER, selectors: granted }));
     resolveLabelPolicy(request, READ_ROUTE, SETTINGS);

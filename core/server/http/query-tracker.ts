@@ -4,7 +4,6 @@
  * it is tracked through a separate promise that settles when its batches end, fail or are
  * cancelled.
  */
-import { deferred } from "../../lib/concurrency/deferred.ts";
 import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import type { LinesOutput, LinesRequest } from "../../ports/query-service.ts";
@@ -48,7 +47,7 @@ export class QueryTracker {
     const signal = deriveSignal(call.signal, controller.signal);
     const output = service.lines(tenants, request, signal);
     const { scan } = output;
-    const outcome = deferred<QuerySummary>();
+    const outcome = Promise.withResolvers<QuerySummary>();
     const kind = classifyQuery(parseQuery(request.query));
     const waitForEnd = (cancelled: AbortSignal) => {
       cancelled.addEventListener("abort", () => controller.abort(cancelled.reason));

@@ -19,7 +19,6 @@ import type { ReplicaStatus } from "../../cluster/rpc/replica.ts";
 import { isUnimplemented } from "../../cluster/rpc/status.ts";
 import type { IngesterLifecycle } from "../../ingest/ingester/lifecycle.ts";
 import type { StoreBinding } from "../../ingest/ingester/store-binding.ts";
-import { deferred } from "../../lib/concurrency/deferred.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { Unavailable } from "../../model/errors.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
@@ -75,7 +74,7 @@ export class Replica {
   readonly #flushLock = new Semaphore(1);
   /** The members whose lines were stored after they had gone, and that remain in the ring. */
   readonly #covered = new WeakSet<RosterEntry>();
-  readonly #inspected = deferred<void>();
+  readonly #inspected = Promise.withResolvers<void>();
   /** The start count with which each of the others was last seen. */
   readonly #startCounts = new Map<string, number>();
   #startCount = 0;

@@ -6,7 +6,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { testServices } from "../../../fixtures/http/fakes.ts";
 import * as cluster from "../../../fixtures/http/frontend.ts";
 import { InMemoryServer, START, type TestLine } from "../../../fixtures/http/in-memory-server.ts";
@@ -23,8 +23,8 @@ const PARSING_QUERY = `${ALL_STREAMS} | json | logfmt # both formats`;
  * The generated input, one row per second. `format` selects how the row is written: 0 as JSON, 1 as
  * text with a logfmt field, and 2 as structured metadata.
  */
-const ROWS = fc
-  .sample(
+const ROWS = (
+  await fc.sample(
     fc.record({
       format: fc.nat(2),
       user: fc.nat(30),
@@ -32,7 +32,7 @@ const ROWS = fc
     }),
     { seed: 1, numRuns: 150 },
   )
-  .map((row, second) => ({ ...row, second, user: `u${row.user}` }));
+).map((row, second) => ({ ...row, second, user: `u${row.user}` }));
 
 /**
  * Starts a server that holds `ROWS`, partly flushed. A low `maxQuerySeries` forces it to count by

@@ -7,7 +7,6 @@
 import { quoteJson } from "../../lib/go/json-text.ts";
 import type { DeleteReceipt, DeleteRequest } from "../../model/delete-request.ts";
 import { BadRequest, LimitExceeded } from "../../model/errors.ts";
-import { groupBy } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { DeleteRequests } from "../../ports/delete-requests.ts";
 import { newRequest } from "../../storage/deletes/request.ts";
@@ -212,7 +211,7 @@ export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
 
 /** Groups parts by request id, oldest request first. */
 function groupByRequest(parts: readonly DeleteRequest[]): DeleteRequest[][] {
-  const groups = [...groupBy(parts, ({ id }) => id).values()];
+  const groups = [...Map.groupBy(parts, ({ id }) => id).values()];
   return groups.sort(([a], [b]) => a!.createdMs - b!.createdMs);
 }
 

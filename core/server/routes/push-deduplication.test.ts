@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   InMemoryServer,
   type InMemoryServerOptions,
@@ -210,7 +210,7 @@ test("all equal lines of a push are kept in order, and resending it adds none", 
       ),
     );
   await fc.assert(
-    fc.asyncProperty(entries, fc.boolean(), fc.boolean(), async (sent, isSorted, isGrouped) => {
+    fc.property(entries, fc.boolean(), fc.boolean(), async (sent, isSorted, isGrouped) => {
       if (isSorted) sent.sort((a, b) => Number(BigInt(a.time) - BigInt(b.time)));
       const groups = isGrouped
         ? ["a", "b"].map((run) => sent.filter(({ labels }) => labels.run === run))
@@ -261,7 +261,7 @@ test("entries are deduplicated by timestamp, line and metadata across flushes an
     chunkTargetSize: 0,
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(stepArbitrary, { maxLength: 14 }), sizes, async (steps, ingester) => {
+    fc.property(fc.array(stepArbitrary, { maxLength: 14 }), sizes, async (steps, ingester) => {
       const server = await setup({ ingester });
       const expected = new Map<string, Entry>();
       for (const action of steps) {

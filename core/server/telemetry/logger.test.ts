@@ -1,7 +1,7 @@
 /** Tests that untrusted text, such as a query, header or tag, cannot inject log lines or fields. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { SimClock } from "../../sim/clock.ts";
 import { withTags } from "../http/query-log.ts";
 import { createLogger } from "./logger.ts";
@@ -71,8 +71,8 @@ function readLogfmt(line: string): [name: string, value: string][] {
 const forHostileInputs = (check: (text: string, other: string) => void) =>
   fc.assert(fc.property(HOSTILE, HOSTILE, check), { seed: SEED, numRuns: 500 });
 
-test("a logfmt field round-trips and cannot inject fields or lines", () => {
-  forHostileInputs((text, other) => {
+test("a logfmt field round-trips and cannot inject fields or lines", async () => {
+  await forHostileInputs((text, other) => {
     const line = logLine("logfmt", { query: text, err: new Error(other), org_id: "a" });
     assert.doesNotMatch(line, LINE_ENDS);
     assert.doesNotMatch(line, CONTROLS);
@@ -86,8 +86,8 @@ test("a logfmt field round-trips and cannot inject fields or lines", () => {
   });
 });
 
-test("a JSON field round-trips and cannot inject fields or lines", () => {
-  forHostileInputs((text, other) => {
+test("a JSON field round-trips and cannot inject fields or lines", async () => {
+  await forHostileInputs((text, other) => {
     const line = logLine("json", { query: text, list: [other], org_id: "a" });
     assert.doesNotMatch(line, LINE_ENDS);
     assert.doesNotMatch(line, CONTROLS);
@@ -97,8 +97,8 @@ test("a JSON field round-trips and cannot inject fields or lines", () => {
   });
 });
 
-test("query tags have sanitized names and cannot override built-in fields", () => {
-  forHostileInputs((name, value) => {
+test("query tags have sanitized names and cannot override built-in fields", async () => {
+  await forHostileInputs((name, value) => {
     const tags = withTags({ query: "q", status: 200 }, `${name}=${value},Status=500,level=error`);
     const line = logLine("logfmt", tags);
     assert.doesNotMatch(line, CONTROLS);
@@ -109,8 +109,8 @@ test("query tags have sanitized names and cannot override built-in fields", () =
   });
 });
 
-test("a metric label value cannot inject labels or lines", () => {
-  forHostileInputs((text, other) => {
+test("a metric label value cannot inject labels or lines", async () => {
+  await forHostileInputs((text, other) => {
     const metrics = new Metrics();
     metrics.count("a_total", 1, { tenant: text, other });
     const [type, series, ...rest] = metrics.print().split("\n");

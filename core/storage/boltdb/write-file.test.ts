@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bbolt, WITHOUT_BBOLT } from "../../../scripts/integration/bbolt.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -95,7 +95,7 @@ test("readBoltFile() reads what writeBoltFile() wrote, at any buffer size", asyn
 test("arbitrary keys and values round-trip through a bolt file", async () => {
   const key = fc.string({ minLength: 1, maxLength: 300, unit: "binary-ascii" });
   const pairs = fc.array(fc.tuple(key, fc.string({ unit: "binary-ascii" })), { minLength: 1 });
-  const property = fc.asyncProperty(pairs, async (list) => {
+  const property = fc.property(pairs, async (list) => {
     const content = new Map([["index", new Map(list)]]);
     const bytes = await encodeFile(content);
     assert.deepEqual(await decodeFile(() => [bytes]), content);

@@ -1,7 +1,7 @@
 /** Tests the encoding of a block by decoding it again. A row is `[timestamp, line, metadata?]`. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { blockToRows, rowsToBlock, type TestRow } from "../../../fixtures/chunk/rows.ts";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { decodeSymbols } from "../../lib/bytes/symbols.ts";
@@ -24,7 +24,7 @@ const row = fc.tuple(
 );
 
 for (const format of [3, 4] as const) {
-  test(`sorted rows round-trip through a block of format ${format}`, () => {
+  test(`sorted rows round-trip through a block of format ${format}`, async () => {
     const property = fc.property(fc.array(row, { minLength: 1, maxLength: 80 }), (generated) => {
       const rows = generated.toSorted(([a], [b]) => Number(a - b));
       const expected = rows.map(
@@ -41,11 +41,11 @@ for (const format of [3, 4] as const) {
       );
       assert.deepEqual([writer.minTime, writer.maxTime], [rows[0]![0], rows.at(-1)![0]]);
     });
-    fc.assert(property, { seed: 41, numRuns: 400 });
+    await fc.assert(property, { seed: 41, numRuns: 400 });
   });
 }
 
-test("a row's metadata declares its size, however many pairs it has", () => {
+test("a row's metadata declares its size, however many pairs it has", async () => {
   const pair = fc.tuple(fc.string({ maxLength: 2 }), fc.string({ maxLength: 2 }));
   const property = fc.property(
     fc.array(pair, { minLength: 1, maxLength: 90, size: "max" }),
@@ -58,7 +58,7 @@ test("a row's metadata declares its size, however many pairs it has", () => {
       assert.equal(declaredSize, metadata.remaining);
     },
   );
-  fc.assert(property, { seed: 7, numRuns: 100 });
+  await fc.assert(property, { seed: 7, numRuns: 100 });
 });
 
 test("a row that is older than the one before it is rejected", () => {

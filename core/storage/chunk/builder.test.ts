@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { blockToRows, rowsToBlock, type TestRow } from "../../../fixtures/chunk/rows.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { Unavailable } from "../../model/errors.ts";
@@ -129,7 +129,7 @@ test("sorted rows round-trip in any encoding and size", async () => {
     targetSize: fc.constantFrom(0, 10),
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(row, { maxLength: 40 }), options, async (generated, chunkOptions) => {
+    fc.property(fc.array(row, { maxLength: 40 }), options, async (generated, chunkOptions) => {
       const rows = generated.toSorted(([a], [b]) => Number(a - b));
       const builder = createBuilder(rows, chunkOptions);
       const chunk = await builder.close();

@@ -1,7 +1,7 @@
 /** Tests block merging against a simple model that sorts and deduplicates all entries. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { blockToRows, rowsToBlock, type TestRow } from "../../../fixtures/chunk/rows.ts";
 import { mergeBlocks, rowsWithin } from "./merge.ts";
 import { sortedByTime } from "./sort.ts";
@@ -13,8 +13,8 @@ const arbitraryRow = fc.tuple(
   fc.array(fc.tuple(fc.constantFrom("k", "l"), fc.constantFrom("v", "w")), { maxLength: 1 }),
 );
 
-test("mergeBlocks() sorts rows stably by time and drops duplicates", () => {
-  fc.assert(
+test("mergeBlocks() sorts rows stably by time and drops duplicates", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.array(arbitraryRow, { maxLength: 30 }), { minLength: 2, maxLength: 4 }),
       (rowsByBlock) => {

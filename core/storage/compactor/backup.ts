@@ -2,7 +2,6 @@
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { BadRequest } from "../../model/errors.ts";
-import { groupBy } from "../../model/maps.ts";
 import type { Random } from "../../ports/clock.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkName } from "../chunk/keys.ts";
@@ -138,7 +137,10 @@ class Backup implements CopyWriter {
   /** The marks keep their time, which decides the delete requests that apply to their chunks. */
   async finishUnindexed(marks: readonly StoredMark[]): Promise<void> {
     const { target: store, clock, random } = this.#options;
-    for (const group of groupBy(marks, (mark) => `${mark.markedMs} ${mark.indexPrefix}`).values()) {
+    for (const group of Map.groupBy(
+      marks,
+      (mark) => `${mark.markedMs} ${mark.indexPrefix}`,
+    ).values()) {
       const { markedMs, indexPrefix: prefix } = group[0]!;
       await new Marker({ store, clock, random, ...(prefix && { prefix }) }).mark(group, markedMs);
     }

@@ -7,7 +7,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync, gzipSync } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { BUCKETS } from "../../../fixtures/golden/recordings.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
@@ -194,7 +194,7 @@ test("compaction preserves the contents of random tables", async () => {
     },
   );
   await fc.assert(
-    fc.asyncProperty(files, tenantFileLists, async (shared, tenantFiles) => {
+    fc.property(files, tenantFileLists, async (shared, tenantFiles) => {
       const store = new TestStore([
         ...shared.map((list, index): [string, Uint8Array] => [
           `index/${TABLE}/${index}-a.tsdb.gz`,

@@ -17,7 +17,6 @@ import { encodeVersionedJson } from "../../lib/bytes/versioned-json.ts";
 import type { DeleteReceipt, DeleteRequest } from "../../model/delete-request.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
-import { groupBy } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Random } from "../../ports/clock.ts";
@@ -142,7 +141,7 @@ export class DeleteRun {
     });
     // Blocked requests do not count towards the batch size, or one corrupt chunk could starve all
     // others. Nor do repetitions, of which ingesters add some after each outage.
-    const next = [...groupBy(sortRequests(eligible), formatContent).values()]
+    const next = [...Map.groupBy(sortRequests(eligible), formatContent).values()]
       .slice(0, batchSize)
       .flat();
     const flushed = next.length > 0 && deps.barrier ? await deps.barrier(next, deps.signal) : next;

@@ -15,7 +15,7 @@ import { labelsEqual } from "../../lib/labels/labels.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import { Bug, StoreUnreachable } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
-import { getOrInsert, groupBy } from "../../model/maps.ts";
+import { getOrInsert } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { msToNs, nsToMs } from "../../model/time.ts";
 import type { DeleteRequests } from "../../ports/delete-requests.ts";
@@ -118,12 +118,12 @@ export class Evidence {
     const index = await IndexView.read(marks, options);
     const maxBytes = limitToShare(MAX_CONCURRENT_STREAMS * BYTES_PER_STREAM, MEMORY_SHARE, options);
     const concurrency = Math.max(1, Math.floor(maxBytes / BYTES_PER_STREAM));
-    const sorted = [...groupBy(marks, formatStreamKey).values()].flatMap((stream) =>
+    const sorted = [...Map.groupBy(marks, formatStreamKey).values()].flatMap((stream) =>
       stream.toSorted((a, b) => a.fromMs - b.fromMs),
     );
     for (let first = 0; first < sorted.length; first += CHUNKS_PER_ROUND) {
       const streams = [
-        ...groupBy(sorted.slice(first, first + CHUNKS_PER_ROUND), formatStreamKey).values(),
+        ...Map.groupBy(sorted.slice(first, first + CHUNKS_PER_ROUND), formatStreamKey).values(),
       ];
       const judgements: Judgement[] = [];
       await withTaskMemory(options, async (memory) => {

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { ByteWindow } from "../../lib/spill/byte-window.ts";
@@ -92,7 +92,7 @@ const FILES = fc.array(fc.array(fc.tuple(LABELS, CHUNKS), { minLength: 1, maxLen
 
 test("merging files one by one gives the same bytes as writing all series at once", async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       FILES,
       fc.constantFrom<2 | 3>(2, 3),
       fc.constantFrom<2 | 3>(2, 3),

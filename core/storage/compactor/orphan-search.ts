@@ -6,7 +6,6 @@
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { Scratch } from "../../lib/spill/scratch.ts";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
-import { groupBy } from "../../model/maps.ts";
 import { DAY_MS, type Schema } from "../../model/schema.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import { type ChunkName, hasStreamFolders } from "../chunk/keys.ts";
@@ -90,7 +89,7 @@ class ChunkReferences {
   readonly #unreadable: TableFailure[] = [];
 
   private constructor(files: readonly IndexFile[], options: OrphanSearchOptions, scratch: Scratch) {
-    this.#files = groupBy(files, ({ tenant }) => tenant);
+    this.#files = Map.groupBy(files, ({ tenant }) => tenant);
     this.#options = options;
     this.#scratch = scratch;
   }

@@ -4,7 +4,6 @@
  */
 
 import type { ChunkRef } from "../../model/chunk-ref.ts";
-import { groupBy } from "../../model/maps.ts";
 import { periodAt, type Schema } from "../../model/schema.ts";
 import type { Table } from "../tsdb/table.ts";
 import { overlaps } from "./index-lookup.ts";
@@ -112,7 +111,7 @@ function hasLikelyCopies(sorted: readonly ChunkRef[], table: Table): boolean {
  */
 function choosePinned(refs: readonly ChunkRef[], table: Table): ChunkRef[] {
   const crossing = refs.filter((ref) => crossesTables(ref, table));
-  return Array.from(groupBy(crossing, (ref) => formatTableSpan(ref, table)).values(), (group) =>
+  return Array.from(Map.groupBy(crossing, (ref) => formatTableSpan(ref, table)).values(), (group) =>
     group.reduce((a, b) => ((b.entries - a.entries || b.checksum - a.checksum) > 0 ? b : a)),
   );
 }

@@ -11,7 +11,6 @@ import { UnknownVersion } from "../../lib/bytes/versioned-json.ts";
 import { once } from "../../lib/concurrency/once.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
-import { groupBy } from "../../model/maps.ts";
 import type { Schema } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
@@ -308,7 +307,7 @@ async function scanStoresForOrphans(
     options.logger.log("warn", "failed to scan for orphaned chunks", { err: failure.error });
     failures.push(failure);
   };
-  for (const indexes of groupBy(options.locations, ({ objects }) => objects).values()) {
+  for (const indexes of Map.groupBy(options.locations, ({ objects }) => objects).values()) {
     try {
       await scan({ ...options, ...createSweepOptions(indexes[0]!, options), indexes, onSkipped });
     } catch (error) {
@@ -452,7 +451,7 @@ async function completeDeletes(
   const requests = options.deletes?.requests;
   if (requests === undefined) return;
   const complete: RewrittenRequest[] = [];
-  const byRun = groupBy(rewritten, ({ receipt }) => receipt.processedMs);
+  const byRun = Map.groupBy(rewritten, ({ receipt }) => receipt.processedMs);
   for (const [endMs, run] of byRun) {
     const waiting: RewrittenRequest[] = [];
     for (const objects of stores)

@@ -7,7 +7,6 @@
  * tables in place and records them as adopted. A pass that reads the new entries moves them away.
  */
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
-import { groupBy } from "../../model/maps.ts";
 import { DAY_MS, type Schema } from "../../model/schema.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
@@ -117,7 +116,7 @@ async function listTables(store: ObjectStore, layout: IndexLayout): Promise<Unre
   const keysByFolder = new Map<string, string[]>();
   // A folder such as `index/v2/` has the name of a table, but may be a prefix.
   const addTables = async (root: string, fallback?: string) => {
-    const byFolder = groupBy(
+    const byFolder = Map.groupBy(
       await listUnlessStore(store, root),
       (key) => TABLE_OF_KEY.exec(key)?.[1] ?? fallback,
     );

@@ -7,7 +7,6 @@ import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import type { DeleteRequest, UnreadableDeleteRequest } from "../../model/delete-request.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
-import { groupBy } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -188,7 +187,7 @@ export class ActiveDeletes implements DeleteFilters {
         .map((request) => [requestKey(request), ticksMs + this.#measureActiveMs(request)]),
     );
     this.#generations = new Map();
-    for (const [tenant, tenantRequests] of groupBy(list, (request) => request.tenant)) {
+    for (const [tenant, tenantRequests] of Map.groupBy(list, (request) => request.tenant)) {
       const states = tenantRequests.map(
         (request) => `${request.id}:${request.part}:${request.status}:${this.isActive(request)}`,
       );
@@ -200,7 +199,7 @@ export class ActiveDeletes implements DeleteFilters {
     const previous = this.#byTenant;
     this.#byTenant = new Map();
     this.#pending = list.filter(({ status }) => status === "received");
-    for (const [tenant, requests] of groupBy(
+    for (const [tenant, requests] of Map.groupBy(
       list.filter(this.isActive),
       (request) => request.tenant,
     )) {

@@ -1,7 +1,7 @@
 /** Tests which streams and lines a DeleteFilter removes, and how it counts them per request. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { blockOf, streamOf, type TestEntry } from "../../logql/stages/testing/blocks.ts";
 import type { Block } from "../../model/block.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
@@ -147,7 +147,7 @@ test("an invalid request deletes nothing and is reported", () => {
   );
 });
 
-test("apply() agrees with a reference model on random requests and lines", () => {
+test("apply() agrees with a reference model on random requests and lines", async () => {
   const word = fc.constantFrom("a", "b", "c", "ab", "ca");
   const lineArbitrary = fc.record({ time: fc.integer({ min: 0, max: 50 }), line: word });
   const rule = fc.record({
@@ -156,7 +156,7 @@ test("apply() agrees with a reference model on random requests and lines", () =>
     start: fc.integer({ min: 0, max: 50 }),
     length: fc.integer({ min: 0, max: 30 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(lineArbitrary, { maxLength: 40 }),
       fc.array(rule, { maxLength: 5 }),

@@ -12,7 +12,6 @@ import type { Block } from "../../model/block.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
-import { groupBy } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { msToNs } from "../../model/time.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
@@ -102,7 +101,7 @@ export class DeleteFilter {
 }
 
 export function filtersByTenant(requests: readonly DeleteRequest[]): Map<Tenant, DeleteFilter> {
-  const byTenant = groupBy(requests, ({ tenant }) => tenant);
+  const byTenant = Map.groupBy(requests, ({ tenant }) => tenant);
   return new Map(
     Array.from(byTenant, ([tenant, tenantRequests]) => [tenant, new DeleteFilter(tenantRequests)]),
   );

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Ingester } from "../../ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../ingest/ingester/settings.ts";
 import { IngesterSource } from "../../ingest/ingester/source.ts";
@@ -178,7 +178,7 @@ function serialize(value: unknown): string {
 
 test("every kind of query behaves as if the deleted lines had never been pushed", () =>
   fc.assert(
-    fc.asyncProperty(lines, rules, async (all, deleteRules) => {
+    fc.property(lines, rules, async (all, deleteRules) => {
       const survivors = all.filter((line) => !deleteRules.some((rule) => matches(rule, line)));
       const filtering = await createQuerier(all, deleteRules);
       const reference = await createQuerier(survivors, []);

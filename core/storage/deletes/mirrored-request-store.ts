@@ -10,7 +10,6 @@ import type {
   UnreadableDeleteRequest,
 } from "../../model/delete-request.ts";
 import { Unavailable } from "../../model/errors.ts";
-import { groupBy } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { nsToMs } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -157,7 +156,7 @@ export class MirroredDeleteRequests implements DeleteRequests {
 
   async #reconcile(): Promise<void> {
     const { local, bucket } = this.#deps;
-    const localRequests = groupBy(await local.list(), requestKey);
+    const localRequests = Map.groupBy(await local.list(), requestKey);
     const states = await bucket.listStates();
     this.#unreadable = findUnreadable(
       states.filter((state) => !localRequests.has(requestKey(state))),

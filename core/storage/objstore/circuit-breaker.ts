@@ -4,7 +4,6 @@
  * and the other calls share its outcome. Writes bypass the breaker and retry for minutes.
  */
 
-import { deferred } from "../../lib/concurrency/deferred.ts";
 import { StoreUnreachable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { setDeadline } from "./stall-timeout.ts";
@@ -70,7 +69,7 @@ export class CircuitBreaker {
     const isProbe = this.#openError !== undefined;
     const startMs = this.#clock.ticksMs();
     const stop = new AbortController();
-    const { promise, resolve, reject } = deferred<T>();
+    const { promise, resolve, reject } = Promise.withResolvers<T>();
     let cancelDeadline = setDeadline(this.#clock, {
       dueMs: () =>
         Math.max(startMs, this.#lastResponseMs) + (isProbe ? PROBE_WAIT_MS : OPEN_AFTER_MS),

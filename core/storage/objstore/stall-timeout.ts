@@ -1,5 +1,4 @@
 /** Aborts a request that stalls or exceeds its total timeout. */
-import { deferred } from "../../lib/concurrency/deferred.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { NO_RESPONSE, RemoteFailure } from "./failure.ts";
 
@@ -30,7 +29,7 @@ export async function withStallTimeout<T>(
   const startMs = clock.ticksMs();
   let lastProgressMs = startMs;
   const controller = new AbortController();
-  const { promise, resolve, reject } = deferred<T>();
+  const { promise, resolve, reject } = Promise.withResolvers<T>();
   const fail = (reason: unknown) => {
     reject(reason);
     controller.abort(reason);

@@ -6,7 +6,6 @@
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
-import { groupBy } from "../../model/maps.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
@@ -86,7 +85,7 @@ export async function listIndex(
 export function groupByTable(
   indexFiles: readonly IndexObject[],
 ): [table: string, files: IndexObject[]][] {
-  const tables = groupBy(indexFiles, ({ table }) => table);
+  const tables = Map.groupBy(indexFiles, ({ table }) => table);
   return [...tables].sort(([, a], [, b]) => a[0]!.day - b[0]!.day);
 }
 
@@ -131,9 +130,9 @@ export async function visitIndexFiles(
   visit: (indexFile: IndexObject) => Promise<void>,
 ): Promise<IndexObject[]> {
   const visited: IndexObject[] = [];
-  for (const [table, files] of groupBy(listed, (indexFile) => indexFile.table)) {
+  for (const [table, files] of Map.groupBy(listed, (indexFile) => indexFile.table)) {
     const seen = new Set<string>();
-    for (let pending = files; pending.length > 0; ) {
+    for (let pending = files; pending.length > 0;) {
       let hasChanged = false;
       for (const indexFile of pending) {
         folder.signal?.throwIfAborted();

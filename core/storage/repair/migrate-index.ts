@@ -8,7 +8,7 @@
 import { printLabels } from "../../lib/labels/labels.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { getOrInsert, groupBy } from "../../model/maps.ts";
+import { getOrInsert } from "../../model/maps.ts";
 import { DAY_MS, getIndexVersion, type Schema } from "../../model/schema.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
@@ -172,7 +172,7 @@ interface Target {
  */
 function planTargets({ table, day, days }: IndexObject, series: readonly TenantSeries[]): Target[] {
   const prefix = table.slice(0, -String(day / days).length);
-  const tenants = groupBy(series, ({ tenant }) => tenant);
+  const tenants = Map.groupBy(series, ({ tenant }) => tenant);
   const targets: Target[] = [];
   for (let targetDay = day; targetDay < day + days; targetDay++) {
     const fromMs = targetDay * DAY_MS;

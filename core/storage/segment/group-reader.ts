@@ -10,7 +10,6 @@
 import { utf8 } from "../../lib/bytes/text.ts";
 import { mayBeRewritten, metadataName } from "../../lib/labels/metadata-name.ts";
 import type { Digests } from "../../model/digests.ts";
-import { groupBy } from "../../model/maps.ts";
 import type {
   Codes,
   Column,
@@ -110,7 +109,7 @@ export class GroupReader implements RowGroup {
    * (`http.method`), while queries use the normalized form (`http_method`).
    */
   get #metadata(): ReadonlyMap<string, readonly MetadataEntry[]> {
-    this.#metadataByName ??= groupBy(this.#entry.metadata, ({ name }) => metadataName(name));
+    this.#metadataByName ??= Map.groupBy(this.#entry.metadata, ({ name }) => metadataName(name));
     return this.#metadataByName;
   }
 

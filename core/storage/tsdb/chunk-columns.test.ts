@@ -3,7 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { ChunkColumns } from "./chunk-columns.ts";
 
@@ -15,7 +15,7 @@ const chunk: fc.Arbitrary<ChunkRef> = fc.record({
   entries: fc.nat(1000),
 });
 
-test("sortUnique() sorts by start, end and checksum and keeps the first duplicate", () => {
+test("sortUnique() sorts by start, end and checksum and keeps the first duplicate", async () => {
   const property = fc.property(fc.array(chunk, { maxLength: 40 }), (chunks) => {
     const columns = new ChunkColumns();
     columns.addAll(chunks);
@@ -25,7 +25,7 @@ test("sortUnique() sorts by start, end and checksum and keeps the first duplicat
     const expected = [...byKey].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, ref]) => ({ ...ref }));
     assert.deepEqual(columns.refs(), expected);
   });
-  fc.assert(property, { seed: 20231207, numRuns: 1000 });
+  await fc.assert(property, { seed: 20231207, numRuns: 1000 });
 });
 
 /** All generated key fields have one digit, so string order equals numeric order. */

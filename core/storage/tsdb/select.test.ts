@@ -5,7 +5,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { createLabels, labelValue, printLabels } from "../../lib/labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../lib/labels/matcher.ts";
@@ -88,8 +88,8 @@ const shard = fc
   .tuple(fc.constantFrom(1, 2, 4, 8), fc.nat(7))
   .map(([count, index]) => ({ count, index: index % count }));
 
-test("series() agrees with filtering every series", () => {
-  fc.assert(
+test("series() agrees with filtering every series", async () => {
+  await fc.assert(
     fc.property(
       series,
       fc.array(matcher, { maxLength: 4 }),
@@ -124,8 +124,8 @@ test("series() agrees with filtering every series", () => {
   );
 });
 
-test("labelNames() and labelValues() return the labels of the matching series", () => {
-  fc.assert(
+test("labelNames() and labelValues() return the labels of the matching series", async () => {
+  await fc.assert(
     fc.property(series, fc.array(matcher, { maxLength: 3 }), name, (all, matchers, wantedName) => {
       const compiled = matchers.map(compileMatcher);
       const reader = IndexReader.open(buildIndex(all, 3));

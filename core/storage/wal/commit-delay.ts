@@ -6,7 +6,6 @@
  * Clients that send a push as soon as their last one is acknowledged would be slowed by that. They
  * tend to take turns, so the log only waits for those that were just acknowledged.
  */
-import { deferred } from "../../lib/concurrency/deferred.ts";
 import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import type { Clock } from "../../ports/clock.ts";
 
@@ -73,7 +72,7 @@ export class CommitDelay {
   }
 
   #waitUntil(isOver: (queue: Queue) => boolean, ms: number): Promise<void> {
-    const { promise, resolve } = deferred<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     this.#wait = { isOver, end: resolve };
     return waitAtMost({ clock: this.#clock, ms }, promise);
   }

@@ -4,7 +4,6 @@
  * that replication does not blur their CPU time and all results can be compared.
  */
 import type { Settings } from "../../../cmd/testing/member-settings.ts";
-import { groupBy } from "../../../core/model/maps.ts";
 import { readTable } from "../../../core/storage/chunk/decode.ts";
 import { chunkInObject } from "../../../core/storage/chunk/object.ts";
 import { SEGMENTS_PREFIX } from "../../../core/storage/store/segments/keys.ts";
@@ -212,7 +211,7 @@ class ClusterRun {
   /** Adds a row with the total and, if there are several roles, one for each. */
   #addByRole(title: string, byMember: ReadonlyMap<string, number>, scale = 1): void {
     this.rows[title] = scale * sum([...byMember.values()]);
-    const roles = groupBy([...byMember], ([name]) => name.replace(/-\d+$/, ""));
+    const roles = Map.groupBy([...byMember], ([name]) => name.replace(/-\d+$/, ""));
     for (const [role, members] of roles.size > 1 ? roles : []) {
       const total = scale * sum(members.map(([, value]) => value));
       if (total > 0) this.rows[`${title}, ${role}`] = total;

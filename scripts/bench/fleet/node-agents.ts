@@ -2,7 +2,7 @@
  * Generates the pushes of a Kubernetes cluster: each node's agent sends one batch a second, with a
  * line or two for dozens of streams. The streams' rates follow Zipf's law, and pods are replaced.
  */
-import { getOrInsert, groupBy } from "../../../core/model/maps.ts";
+import { getOrInsert } from "../../../core/model/maps.ts";
 import { mean, sum } from "../../harness/statistics.ts";
 import { CorpusRandom } from "../corpus-random.ts";
 import { encodePushes, type PushBody } from "./pushes.ts";
@@ -34,7 +34,7 @@ export interface ServiceSample {
 /** Consumes the workload's entries. The largest service comes first. */
 export function sampleServices(workload: Workload): ServiceSample[] {
   const getName = ({ labels }: Entry) => /service_name="(\w+)"/.exec(labels)![1]!;
-  return Array.from(groupBy([...workload.entries()], getName), ([name, entries]) => {
+  return Array.from(Map.groupBy([...workload.entries()], getName), ([name, entries]) => {
     const lines = entries.map(({ line, metadata }) => {
       const hasTrace = metadata.trace_id !== undefined;
       const bytes = line.length + (hasTrace ? TRACE_BYTES : 0);

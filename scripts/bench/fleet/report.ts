@@ -3,7 +3,6 @@
  * different results.
  */
 import { createHash } from "node:crypto";
-import { groupBy } from "../../../core/model/maps.ts";
 import { geometricMean } from "../../harness/statistics.ts";
 import type { Query } from "./queries.ts";
 
@@ -64,7 +63,7 @@ export function summarizeFamilies(
   const mean = (group: readonly QueryMeasurement[]) =>
     geometricMean(group.map((measurement) => measurement[unit] ?? 0));
   const rows: Rows = {};
-  for (const [family, group] of groupBy(measurements, ({ query }) => query.family))
+  for (const [family, group] of Map.groupBy(measurements, ({ query }) => query.family))
     rows[`${family} ${unit}`] = mean(group);
   rows[`all queries ${unit}`] = mean(measurements);
   return rows;

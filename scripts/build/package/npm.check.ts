@@ -9,7 +9,6 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { testedRuntime } from "../../../cmd/testing/process.ts";
 import manifest from "../../../package.json" with { type: "json" };
-import lock from "../../../package-lock.json" with { type: "json" };
 import { npmPack, ROOT, runTool, StagingDir } from "./files.ts";
 import {
   asNobody,
@@ -30,7 +29,7 @@ const OLDEST_NODE_BIN = join(oldestNodeDir.path, "node_modules/.bin");
 before(() => {
   // Install the oldest supported Node and the npm version that shipped with it. The slice removes
   // the `>=` from the version range.
-  const names = [`node-linux-${process.arch}@${manifest.engines.node.slice(2)}.0`, "npm@9.8.1"];
+  const names = [`node-linux-${process.arch}@${manifest.engines.node.slice(2)}.0.0`, "npm@11.12.1"];
   if (!skip) runTool([...NPM, "install", "--prefix", oldestNodeDir.path, ...names]);
 });
 after(() => oldestNodeDir[Symbol.dispose]());
@@ -48,13 +47,7 @@ test("a clone installs within the size limit, and both the clone and its packed 
     "ci",
     "--omit=dev",
   ];
-  const output = runTool(["sh", "-c", '"$@" 2>&1', "sh", ...install], clone);
-  // `--engine-strict` would also reject the development dependencies that this npm omits.
-  const unsupported = Array.from(output.matchAll(/EBADENGINE +package: '(.+)'/g), ([, id]) => id!);
-  assert.deepEqual(
-    unsupported.filter((id) => !isDevelopmentOnly(id)),
-    [],
-  );
+  runTool([...install, "--engine-strict"], clone);
   const sizeMb = measureMb(clone, "node_modules", "dist");
   console.log(`npm ci --omit=dev installs ${sizeMb} MB`);
   assert.ok(sizeMb <= MAX_INSTALLED_MB, `${sizeMb} MB`);
@@ -187,12 +180,4 @@ function checkTarballSize({ path }: StagingDir): void {
 function measureMb(cwd: string, ...folders: string[]): number {
   const [, bytes] = /(\d+)\ttotal/.exec(runTool(["du", "-sbc", ...folders], cwd))!;
   return Math.ceil(Number(bytes) / 1e6);
-}
-
-/** Whether the lock file has this `name@version`, and only for development. */
-function isDevelopmentOnly(id: string): boolean {
-  const copies = Object.entries(lock.packages).filter(([path, { version }]) =>
-    `${path}@${version}`.endsWith(`node_modules/${id}`),
-  );
-  return copies.length > 0 && copies.every(([, entry]) => "dev" in entry);
 }

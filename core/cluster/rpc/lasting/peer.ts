@@ -2,7 +2,6 @@
  * Makes a peer's calls on a pool of lasting streams (see frames.ts). Loki's members
  * have none, so plain calls are made until a probe has found that the peer does.
  */
-import { deferred } from "../../../lib/concurrency/deferred.ts";
 import { waitAtMost } from "../../../lib/concurrency/timeout.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
 import type { Clock } from "../../../ports/clock.ts";
@@ -262,7 +261,7 @@ class LastingStream {
   /** Resolves to whether the server has confirmed the stream. */
   readonly ready: Promise<boolean>;
   isEnded = false;
-  readonly #end = deferred<unknown>();
+  readonly #end = Promise.withResolvers<unknown>();
   readonly #closing = new AbortController();
   readonly #frames: AsyncIterator<Uint8Array>;
   readonly #unsent: { readonly frame: Uint8Array; readonly sent: () => void }[] = [];
@@ -289,7 +288,7 @@ class LastingStream {
 
   /** Resolves when the transport has taken the frame. */
   write(frame: Uint8Array): Promise<void> {
-    const { promise, resolve: sent } = deferred<void>();
+    const { promise, resolve: sent } = Promise.withResolvers<void>();
     if (this.isEnded) sent();
     else this.#unsent.push({ frame, sent });
     this.#wake?.();

@@ -4,7 +4,8 @@
  * produces, and `queryTreeArbitrary` generates whole queries.
  */
 
-import fc, { type Arbitrary } from "fast-check";
+import type { Arbitrary } from "fast-check";
+import * as fc from "fast-check";
 import type { Matcher } from "../../../model/matcher.ts";
 import type {
   BinaryOp,

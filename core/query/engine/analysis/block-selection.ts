@@ -6,7 +6,7 @@ import { Random } from "../../../lib/bytes/random.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
 import { compareBigInts } from "../../../model/bigints.ts";
 import type { StreamBlock, StreamId } from "../../../model/block.ts";
-import { getOrInsert, groupBy } from "../../../model/maps.ts";
+import { getOrInsert } from "../../../model/maps.ts";
 import { msToNs } from "../../../model/time.ts";
 import { deriveStoredSpan, type Span, type StoredSpan } from "../../../ports/log-source.ts";
 import type { ListedSpan } from "../spans/scan-request.ts";
@@ -46,7 +46,7 @@ export class BlockSelection {
   select<T extends ListedSpan>(inputs: readonly T[]): T[] {
     const picker = new BlockPicker(this.#random);
     // Sorting by labels puts the pods of a service together, so that the service gets its share too.
-    const streams = Array.from(groupBy(inputs, ({ stream }) => stream.fingerprint).values())
+    const streams = Array.from(Map.groupBy(inputs, ({ stream }) => stream.fingerprint).values())
       .map((group) => ({ group, key: printLabels(group[0]!.stream.labels) }))
       .sort((a, b) => (a.key < b.key ? -1 : 1));
     const selected: T[] = [];

@@ -14,7 +14,6 @@ import type { LogExpr, MetricExpr, RangeOp } from "../../../logql/syntax/ast.ts"
 import { printExpr } from "../../../logql/syntax/print.ts";
 import type { Labels } from "../../../model/labels.ts";
 import { LEVEL_LABELS, normalizeLevel } from "../../../model/line-level.ts";
-import { groupBy } from "../../../model/maps.ts";
 import { nsToMs } from "../../../model/time.ts";
 import type { CostReport, DropStage } from "../../../ports/analysis.ts";
 import { DETECT_LEVEL } from "../plan/counts.ts";
@@ -111,11 +110,11 @@ export async function analyzeCost(
 /** Returns the patterns of each service, the largest first. */
 async function listPatterns(sample: readonly SampledLine[], pacer: Pacer) {
   const patterns: { service: Labels; pattern: string; share: number }[] = [];
-  const byStream = [...groupBy(sample, ({ stream }) => stream)].map(([stream, lines]) => ({
+  const byStream = [...Map.groupBy(sample, ({ stream }) => stream)].map(([stream, lines]) => ({
     service: listServiceLabels(stream),
     lines,
   }));
-  for (const streams of groupBy(byStream, ({ service }) => printLabels(service)).values()) {
+  for (const streams of Map.groupBy(byStream, ({ service }) => printLabels(service)).values()) {
     const { service } = streams[0]!;
     if (service.length === 0) continue;
     for (const [pattern, { length }] of await groupByPattern(

@@ -17,7 +17,6 @@ import { printStage } from "../../../logql/syntax/print.ts";
 import type { StreamBlock } from "../../../model/block.ts";
 import { BadRequest } from "../../../model/errors.ts";
 import { LEVEL_LABELS } from "../../../model/line-level.ts";
-import { groupBy } from "../../../model/maps.ts";
 import { ALL_LABEL } from "../../../model/matcher.ts";
 import { nsToMs } from "../../../model/time.ts";
 import type { AnalyzedRange, FieldValue, Outliers } from "../../../ports/analysis.ts";
@@ -88,7 +87,7 @@ function openLineSet(log: LogExpr, context: AnalysisContext): LineSet {
       return sumByInterval((await countInIntervals([build], intervals, context))[0]!, intervals);
     },
     async countValues(values, intervals) {
-      const byField = groupBy(values, ({ name }) => name);
+      const byField = Map.groupBy(values, ({ name }) => name);
       const counts = await countInIntervals(
         [...byField.values()].map(countField),
         intervals,
@@ -97,7 +96,7 @@ function openLineSet(log: LogExpr, context: AnalysisContext): LineSet {
       const byValue = new Map(
         Array.from(byField.keys(), (name, index) => [
           name,
-          groupBy(counts[index]!, ({ labels }) => labelValue(labels, name)),
+          Map.groupBy(counts[index]!, ({ labels }) => labelValue(labels, name)),
         ]),
       );
       return values.map(({ name, value }) =>

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { createLabels, printLabels } from "../../../lib/labels/labels.ts";
 import type { StreamId } from "../../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
@@ -39,7 +39,7 @@ const limit = fc.integer({ min: 1, max: 12 });
 
 test("volume by series sums bytes by the target labels", async () => {
   await fc.assert(
-    fc.asyncProperty(volumes, names, limit, async (streamVolumes, targetLabels, limit) => {
+    fc.property(volumes, names, limit, async (streamVolumes, targetLabels, limit) => {
       const sums = new Map<string, number>();
       for (const { stream, bytes } of streamVolumes.filter(({ stream }) =>
         hasAllLabels(stream, targetLabels),
@@ -58,7 +58,7 @@ test("volume by series sums bytes by the target labels", async () => {
 
 test("volume by labels sums the bytes of all streams that have each name", async () => {
   await fc.assert(
-    fc.asyncProperty(volumes, names, limit, async (streamVolumes, targetLabels, limit) => {
+    fc.property(volumes, names, limit, async (streamVolumes, targetLabels, limit) => {
       const sums = new Map<string, number>();
       for (const { stream, bytes } of streamVolumes.filter(({ stream }) =>
         hasAllLabels(stream, targetLabels),

@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { portableSearch } from "../../../lib/bytes/search.ts";
 import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { createLabels } from "../../../lib/labels/labels.ts";
@@ -182,7 +182,7 @@ test("a query returns the same result in batches as over whole blocks", async ()
     'quantile_over_time(0.5, {app="x"} | logfmt | unwrap a | __error__="" [1m]) by (b)',
   ];
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(line, { minLength: 1, maxLength: 400 }),
       fc.constantFrom(...queries),
       fc.constantFrom("forward" as const, "backward" as const),

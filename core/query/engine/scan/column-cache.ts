@@ -10,7 +10,6 @@
 
 import { lowerBound } from "../../../lib/bytes/lower-bound.ts";
 import type { CacheRegion } from "../../../lib/cache/cache.ts";
-import { deferred } from "../../../lib/concurrency/deferred.ts";
 import { forEachConcurrent } from "../../../lib/concurrency/for-each-concurrent.ts";
 import type { Semaphore } from "../../../lib/concurrency/semaphore.ts";
 import { unlessAborted } from "../../../lib/concurrency/unless-aborted.ts";
@@ -148,7 +147,7 @@ export class ColumnLoader {
         addPieces(request, states, found[index]!, pieces);
     }
     if (pieces.size === 0) return found;
-    const { promise, resolve } = deferred<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     for (const entry of entries.values()) entry.loading = promise;
     try {
       await this.#extract(pieces, keepsOthers);

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { blockToRows, rowsToBlock, type TestRow } from "../../../../fixtures/chunk/rows.ts";
 import { portableSearch as search } from "../../../lib/bytes/search.ts";
 import { decodeSymbols } from "../../../lib/bytes/symbols.ts";
@@ -77,7 +77,7 @@ for (const format of [3, 4] as const) {
   test(`format ${format}: every row with the required literals is decoded unchanged`, async () => {
     const blocks = fc.array(fc.array(row, { maxLength: 120, size: "max" }), { maxLength: 3 });
     await fc.assert(
-      fc.asyncProperty(blocks, needles, async (blockRows, literalSets) => {
+      fc.property(blocks, needles, async (blockRows, literalSets) => {
         const read = createReader(literalSets, format);
         const hasLiterals = ([, line]: TestRow) =>
           literalSets.every((literalSet) => literalSet.some((text) => line.includes(text)));

@@ -22,7 +22,6 @@ import { pushGrouping } from "../../../logql/stages/sample-extractor.ts";
 import type { Expr, RangeAggregation } from "../../../logql/syntax/ast.ts";
 import { parseLogQuery, parseQuery } from "../../../logql/syntax/parse.ts";
 import { BadRequest } from "../../../model/errors.ts";
-import { groupBy } from "../../../model/maps.ts";
 import { newScanStats, type ScanStats } from "../../../model/stats.ts";
 import type { Direction } from "../../../ports/query-service.ts";
 import type { ServerCallContext } from "../../../ports/rpc.ts";
@@ -224,7 +223,7 @@ function createStatsReporter(stats: ScanStats) {
  * same labels, but queriers deduplicate by the source stream's hash.
  */
 function groupByStream<Row extends LabelledRow>(batch: readonly Row[]) {
-  const groups = groupBy(batch, ({ stream, labels }) => `${stream.fingerprint} ${labels.key}`);
+  const groups = Map.groupBy(batch, ({ stream, labels }) => `${stream.fingerprint} ${labels.key}`);
   return Array.from(groups.values(), (rows) => {
     const { stream, labels } = rows[0]!;
     return { labelText: labels.key, streamHash: stream.fingerprint, rows };

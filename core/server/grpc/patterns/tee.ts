@@ -8,7 +8,6 @@ import { PATTERN_INGESTER } from "../../../cluster/rpc/methods.ts";
 import type { PeerPool } from "../../../cluster/rpc/peer-pool.ts";
 import { encodePush } from "../../../ingest/codec/encode-proto.ts";
 import { streamToken } from "../../../lib/labels/fingerprint.ts";
-import { groupBy } from "../../../model/maps.ts";
 import type { PushStream } from "../../../model/push.ts";
 import type { Tenant } from "../../../model/tenant.ts";
 import type { Meter } from "../../../ports/meter.ts";
@@ -62,7 +61,7 @@ export function teePatterns(pusher: Pusher, { ring, peers, meter, timeoutMs }: T
       // move between them.
       const pickIngester = ({ labelText }: PushStream) =>
         members[streamToken(tenant, labelText) % members.length]!;
-      const batches = groupBy(streams, pickIngester);
+      const batches = Map.groupBy(streams, pickIngester);
       for (const [member, batch] of batches) void send(member, tenant, batch);
     },
   };

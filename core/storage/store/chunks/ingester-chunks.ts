@@ -7,7 +7,6 @@
 import type { StreamId } from "../../../model/block.ts";
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
 import type { FlushedChunk, FlushedChunks } from "../../../model/flushed-chunks.ts";
-import { groupBy } from "../../../model/maps.ts";
 import { addWarning } from "../../../model/stats.ts";
 import type { Select, StreamSpans } from "../../../ports/log-source.ts";
 import { storedChunks } from "../../../ports/log-source.ts";
@@ -29,7 +28,7 @@ export async function listUnindexedChunks(
   select: Select,
   { flushed, stored, recent }: Reported,
 ): Promise<StreamSpans[]> {
-  const unindexed = groupBy(findUnindexed(flushed, stored), ({ fingerprint }) => fingerprint);
+  const unindexed = Map.groupBy(findUnindexed(flushed, stored), ({ fingerprint }) => fingerprint);
   if (unindexed.size === 0) return [];
   const known = new Map<bigint, StreamId>();
   for (const { stream } of recent.concat(stored))

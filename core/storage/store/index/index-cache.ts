@@ -8,7 +8,6 @@
  */
 
 import { crc32c } from "../../../lib/bytes/crc32c.ts";
-import { groupBy } from "../../../model/maps.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Logger } from "../../../ports/logger.ts";
 import type { CacheFolder } from "../objects/disk-cache.ts";
@@ -84,7 +83,7 @@ export class IndexCache {
 
   /** The paths of the cached files, by table. */
   async tables(): Promise<Map<string, string[]>> {
-    return groupBy((await this.#fileNamesByPath()).keys(), tableFromPath);
+    return Map.groupBy((await this.#fileNamesByPath()).keys(), tableFromPath);
   }
 
   async remove(paths: readonly string[]): Promise<void> {

@@ -10,7 +10,6 @@
 
 import { fromUtf8 } from "../../../lib/bytes/text.ts";
 import { Corrupt } from "../../../model/errors.ts";
-import { groupBy } from "../../../model/maps.ts";
 import { type Codecs, ENCODINGS } from "../../../ports/codecs.ts";
 import type { Logger } from "../../../ports/logger.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
@@ -108,7 +107,7 @@ async function uploadHeads({ folder, buckets, logger }: TakeoverDeps): Promise<n
   const warn = (what: string) =>
     logger.log("warn", "the WAL of an index head is damaged", { what });
   let count = 0;
-  for (const segments of groupBy(keys, (key) => key.slice(0, key.lastIndexOf("/"))).values()) {
+  for (const segments of Map.groupBy(keys, (key) => key.slice(0, key.lastIndexOf("/"))).values()) {
     const chunks = await readIndexHeadWal(folder, segments, warn);
     for (const chunk of chunks) buckets.remember(chunk);
     count += chunks.length;

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { fingerprint } from "../../../lib/labels/fingerprint.ts";
 import { createLabels, printLabels } from "../../../lib/labels/labels.ts";
 import { compileMatcher } from "../../../lib/labels/matcher.ts";
@@ -75,8 +75,8 @@ const queryLists = fc.array(
 );
 const version = fc.constantFrom(2 as const, 3 as const);
 
-test("cached series give the same results as the uncached reader", () => {
-  fc.assert(
+test("cached series give the same results as the uncached reader", async () => {
+  await fc.assert(
     fc.property(
       series,
       version,
@@ -105,9 +105,9 @@ test("cached series give the same results as the uncached reader", () => {
   );
 });
 
-test("a corrupt file gives the same error and partial result with and without the cache", () => {
+test("a corrupt file gives the same error and partial result with and without the cache", async () => {
   let errorCount = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       series,
       version,
@@ -164,8 +164,8 @@ test("a selected series is decoded once, unless the cache is full", () => {
   }
 });
 
-test("selectors share a selection only if they match the same series of the file", () => {
-  fc.assert(
+test("selectors share a selection only if they match the same series of the file", async () => {
+  await fc.assert(
     fc.property(series, fc.boolean(), queryLists, (all, isMultiTenant, queries) => {
       const file = openWarm(buildFile(all, { version: 3, isMultiTenant }), isMultiTenant);
       const optionalId = compileMatcher({ name: "trace_id", op: "=~", value: "1|" });
@@ -185,7 +185,7 @@ test("selectors share a selection only if they match the same series of the file
   );
 });
 
-test("orderChunks() sorts and deduplicates as the index writer does", () => {
+test("orderChunks() sorts and deduplicates as the index writer does", async () => {
   const small = fc.nat(2);
   const ref = fc.record({
     fromMs: small,
@@ -194,7 +194,7 @@ test("orderChunks() sorts and deduplicates as the index writer does", () => {
     kb: small,
     entries: small,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(ref), (refs) => {
       const columns = new ChunkColumns();
       columns.addAll(refs);

@@ -8,7 +8,6 @@ import { labelValue, printLabels } from "../../../lib/labels/labels.ts";
 import { compileMatcher } from "../../../lib/labels/matcher.ts";
 import { FlushedChunks } from "../../../model/flushed-chunks.ts";
 import { METRIC_NAME } from "../../../model/labels.ts";
-import { groupBy } from "../../../model/maps.ts";
 import { periodAt, type Schema } from "../../../model/schema.ts";
 import { storedTenant, type Tenant } from "../../../model/tenant.ts";
 import { nsToMs } from "../../../model/time.ts";
@@ -201,7 +200,7 @@ export class UploadedChunks implements ChunkSink {
       throughMs: nsToMs(select.through),
       wholeKb: true,
     };
-    const streams = groupBy(this.#listEntries(select), ({ labels }) => printLabels(labels));
+    const streams = Map.groupBy(this.#listEntries(select), ({ labels }) => printLabels(labels));
     return Array.from(streams.values(), (chunks) => {
       const { labels, fingerprint } = chunks[0]!;
       const refs = chunks.map(({ ref }) => ref);
@@ -231,7 +230,7 @@ export class UploadedChunks implements ChunkSink {
 }
 
 function createLists(chunks: readonly IndexEntry[]): Upload["lists"] {
-  const byTenant = groupBy(chunks, ({ tenant }) => tenant);
+  const byTenant = Map.groupBy(chunks, ({ tenant }) => tenant);
   return Array.from(byTenant, ([tenant, entries]) => [tenant, new UploadedList(entries)]);
 }
 

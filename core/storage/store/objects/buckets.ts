@@ -8,7 +8,6 @@ import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
 import type { StreamId } from "../../../model/block.ts";
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
 import { BadRequest } from "../../../model/errors.ts";
-import { groupBy } from "../../../model/maps.ts";
 import type { Schema } from "../../../model/schema.ts";
 import type { Tenant } from "../../../model/tenant.ts";
 import type { LogSource, Select, Span, StreamSpans } from "../../../ports/log-source.ts";
@@ -65,7 +64,7 @@ export class Buckets implements ChunkSink {
     items: readonly { readonly stream: StreamId; readonly refs: readonly ChunkRef[] }[],
   ): Promise<StreamSpans[]> {
     const located = new Array<StreamSpans>(items.length);
-    const byBucket = groupBy(items.keys(), (index) => this.findBucket(items[index]!.refs[0]!));
+    const byBucket = Map.groupBy(items.keys(), (index) => this.findBucket(items[index]!.refs[0]!));
     for (const [bucket, indexes] of byBucket) {
       if (bucket === undefined)
         throw new BadRequest("no period of schema_config has a chunk's time");

@@ -24,7 +24,6 @@ import {
 import { nestedLabelName, sanitizeName } from "../../../../logql/stages/sanitize.ts";
 import { NOT_AN_OBJECT_ERROR } from "../../../../logql/stages/unpack.ts";
 import type { ParserStage } from "../../../../logql/syntax/ast-stages.ts";
-import { groupBy } from "../../../../model/maps.ts";
 import {
   ABSENT,
   type JsonField,
@@ -148,7 +147,7 @@ function withOrder(
   { names }: ParserContext,
 ): ShapePlan {
   if (!isUnordered || plan.fields.length < 2) return plan;
-  const groups = groupBy(plan.fields, ({ id }) => sourceNames(names.text(id)).at(-1));
+  const groups = Map.groupBy(plan.fields, ({ id }) => sourceNames(names.text(id)).at(-1));
   const columns = Array.from(groups.values(), (group) => group.map(({ column }) => column));
   return { ...plan, isUnordered, rivals: columns.filter(({ length }) => length > 1) };
 }

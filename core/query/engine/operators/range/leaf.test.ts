@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Pacer } from "../../../../lib/concurrency/pacer.ts";
 import { fingerprint } from "../../../../lib/labels/fingerprint.ts";
 import { createLabels } from "../../../../lib/labels/labels.ts";
@@ -139,7 +139,7 @@ function entryAt(time: bigint) {
  * generated time unit in nanoseconds, and `value` generates the sample values.
  */
 function checkAgainstNaive(unit: bigint, value: fc.Arbitrary<number>): void | Promise<void> {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     arbitrarySamples(value),
     aggregationParams,
     async (samples, params) => {

@@ -1,7 +1,7 @@
 /** Tests the columnar serialization of a range aggregation's partial state. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { createLabels, printLabels } from "../../../../lib/labels/labels.ts";
 import type { Accumulator } from "./accumulator.ts";
 import { StateWriter } from "./accumulator.ts";
@@ -32,8 +32,8 @@ function serialize(accumulator: Accumulator) {
   return out.take();
 }
 
-test("keys, labels and states round-trip through packSeries() and unpackSeries()", () => {
-  fc.assert(
+test("keys, labels and states round-trip through packSeries() and unpackSeries()", async () => {
+  await fc.assert(
     fc.property(arbitrarySeries, (all) => {
       const series = new Map(
         all.map(({ values, panes }) => {
