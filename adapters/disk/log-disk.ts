@@ -130,5 +130,5 @@ function writeAll(file: FileHandle, bytes: Uint8Array): Promise<void> {
 }
 
 async function writeAtOnce(file: FileHandle, bytes: Uint8Array): Promise<void> {
-  for (let written = 0; written < bytes.length; ) written += writeSync(file.fd, bytes, written);
+  for (let written = 0; written < bytes.length;) written += writeSync(file.fd, bytes, written);
 }

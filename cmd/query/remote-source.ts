@@ -6,8 +6,7 @@ import type { Window } from "../terminal/time-flags.ts";
 import { type RemoteSource, requireComplete } from "./user-query.ts";
 
 export type RemoteLocation =
-  | ({ readonly kind: "server" } & ClientOptions)
-  | ({ readonly kind: "bucket" } & BucketLocation);
+  ({ readonly kind: "server" } & ClientOptions) | ({ readonly kind: "bucket" } & BucketLocation);
 
 interface RemoteOptions {
   /** If false, the URL of each request to a server is logged. */

@@ -55,7 +55,7 @@ function parseResponse(bytes: Buffer): RawResponse {
 
 function decodeChunked(chunked: Buffer): Buffer {
   const buffers: Buffer[] = [];
-  for (let offset = 0; offset < chunked.length; ) {
+  for (let offset = 0; offset < chunked.length;) {
     const sizeLineEnd = chunked.indexOf("\r\n", offset);
     const size = Number.parseInt(chunked.subarray(offset, sizeLineEnd).toString("latin1"), 16);
     // The size is 0 for the last chunk, and NaN for malformed input.

@@ -43,7 +43,7 @@ test("records and their positions survive a power loss", async () => {
   assert.deepEqual(recovered.map(decodeLine), lines);
   assert.deepEqual(recovered.at(-1)!.positions.get("a.log"), { offset: "19", mark: "1:2:3" });
   const read: (string | undefined)[] = [];
-  for (let seq = 0; seq < reopened.seq; ) {
+  for (let seq = 0; seq < reopened.seq;) {
     const record = await reopened.waitForRecordAfter(seq, NEVER_ABORTED);
     read.push(decodeLine(record));
     seq = record!.seq;

@@ -3,7 +3,7 @@ import { rawBytes, rawText } from "../lib/bytes/raw-text.ts";
 
 export function splitLine(line: string, maxBytes: number): string[] {
   const pieces: string[] = [];
-  for (let rest = rawBytes(line); rest.length > 0; ) {
+  for (let rest = rawBytes(line); rest.length > 0;) {
     const end = findPieceEnd(rest, maxBytes);
     pieces.push(rawText(rest.subarray(0, end)));
     rest = rest.subarray(end);

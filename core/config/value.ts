@@ -2,12 +2,7 @@
 
 /** Durations are nanoseconds as bigint, sizes are bytes. */
 export type Value =
-  | string
-  | number
-  | boolean
-  | bigint
-  | readonly Value[]
-  | { readonly [key: string]: Value };
+  string | number | boolean | bigint | readonly Value[] | { readonly [key: string]: Value };
 
 /** The values that one source sets, by path, such as `ingester.wal.dir`. */
 export type Layer = ReadonlyMap<string, Value>;

@@ -73,8 +73,7 @@ export interface VerifiedLogin {
 }
 
 export type LoginResult =
-  | ({ readonly ok: true } & VerifiedLogin)
-  | { readonly ok: false; readonly why: string };
+  ({ readonly ok: true } & VerifiedLogin) | { readonly ok: false; readonly why: string };
 
 /**
  * The client of an OpenID Connect provider, for the authorization code flow. Every method throws

@@ -64,8 +64,7 @@ export interface RuleFiles {
 }
 
 export type RuleStorage =
-  | { readonly files: RuleFiles; readonly isWritable: boolean }
-  | { readonly objects: ObjectStore };
+  { readonly files: RuleFiles; readonly isWritable: boolean } | { readonly objects: ObjectStore };
 
 /**
  * Imitates the errors of Loki's ruler, which responds 500 even to some bad requests. The body is

@@ -11,7 +11,7 @@ const LINES_PER_WRITE = 5000;
 
 const random = new Random(Number(process.argv[2]));
 let timeMs = Date.UTC(2026, 5, 1, 1);
-for (let written = 0; written < 1e6 * Number(process.argv[3]); ) {
+for (let written = 0; written < 1e6 * Number(process.argv[3]);) {
   const records = Array.from({ length: LINES_PER_WRITE }, () =>
     generateRecord(random, (timeMs += random.int(0, 40))),
   );

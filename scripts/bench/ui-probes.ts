@@ -46,7 +46,7 @@ export async function measureScrollFramesMs(): Promise<number[]> {
   const list = document.getElementById("lines")!;
   list.scrollTop = list.scrollHeight / 2;
   const frames: number[] = [];
-  for (let last = await new Promise<number>(requestAnimationFrame); frames.length < 300; ) {
+  for (let last = await new Promise<number>(requestAnimationFrame); frames.length < 300;) {
     list.scrollTop += 100;
     const now = await new Promise<number>(requestAnimationFrame);
     frames.push(now - last);

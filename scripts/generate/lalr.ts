@@ -77,7 +77,7 @@ class TableBuilder {
 
   #computeAllFirstSets(): void {
     for (const name of this.#grammar.nonterminals) this.#firstSets.set(name, new Set());
-    for (let changed = true; changed; ) {
+    for (let changed = true; changed;) {
       changed = false;
       for (const { left, right } of this.#grammar.productions) {
         const first = this.#firstSets.get(left)!;
@@ -179,7 +179,7 @@ class TableBuilder {
         }
       });
     }
-    for (let changed = true; changed; ) {
+    for (let changed = true; changed;) {
       changed = false;
       for (const { from, to } of links) {
         const before = to.size;

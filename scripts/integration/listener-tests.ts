@@ -177,7 +177,7 @@ export function testListener(listen: Listen): void {
       if (pieces === 10) setTimeout(() => (hasTimerRun = true), 0);
       // Block for a millisecond per piece. The whole response fits in the socket buffer, so
       // backpressure never forces a yield.
-      for (const startMs = performance.now(); performance.now() - startMs < 1; );
+      for (const startMs = performance.now(); performance.now() - startMs < 1;);
       controller.enqueue(Uint8Array.of(0x78));
       if (++pieces === 1000 || hasTimerRun) controller.close();
     };

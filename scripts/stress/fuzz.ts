@@ -85,7 +85,7 @@ export async function fuzz({
     found[kind].push(text);
     log(text);
   };
-  for (let next = first; next < end; ) {
+  for (let next = first; next < end;) {
     const stuckIndex = await superviseWorker({ target, seed, first: next, end }, (report) => {
       if (report.kind === "outcomes") {
         for (const [kind, inputs] of Object.entries(report.outcomes)) {

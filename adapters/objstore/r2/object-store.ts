@@ -87,7 +87,7 @@ export class R2ObjectStore implements ObjectStore {
     request: Parameters<R2Bucket["list"]>[0],
     signal: AbortSignal | undefined,
   ): AsyncGenerator<R2Page> {
-    for (let cursor: string | undefined; ; ) {
+    for (let cursor: string | undefined; ;) {
       const from = cursor === undefined ? request : { ...request, cursor };
       const page = await this.#call(signal, () => this.#bucket.list(from));
       yield page;

@@ -26,7 +26,7 @@ test("a time slice continues across awaited promises and restarts after a yield"
   // The first call starts the slice, which the 5 ms of busy waiting then use up.
   scheduler.isSliceOver(performance.now());
   await Promise.resolve().then(() => {
-    for (const began = performance.now(); performance.now() - began < 5; );
+    for (const began = performance.now(); performance.now() - began < 5;);
   });
   const afterWorkMs = performance.now();
   assert.equal(scheduler.isSliceOver(afterWorkMs), true);

@@ -108,7 +108,7 @@ test("a running profile does not keep the data of the closures that it has sampl
 function runClosure(): WeakRef<number[]> {
   const data = [0];
   const spinOnData = () => {
-    for (const endMs = performance.now() + 25; performance.now() < endMs; ) data[0]!++;
+    for (const endMs = performance.now() + 25; performance.now() < endMs;) data[0]!++;
   };
   spinOnData();
   return new WeakRef(data);

@@ -71,7 +71,7 @@ test("timers run between the continuations of concurrent sleep(0) calls", async 
       await systemClock.sleep(0);
       stepsSinceTick++;
       // Each step is busy for 3 ms, so the 1 ms timer is always due before the next step.
-      for (const start = performance.now(); performance.now() - start < 3; );
+      for (const start = performance.now(); performance.now() - start < 3;);
     }
   };
   await Promise.all([work(), work(), work(), work()]);

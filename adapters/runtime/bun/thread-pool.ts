@@ -16,8 +16,7 @@ import type { TaskHandler, Workers } from "../../../core/ports/workers.ts";
 
 /** A message to a worker: either a task to run, or the ID of a cancelled task. */
 type Request<Task> =
-  | { readonly id: number; readonly task: Task }
-  | { readonly cancelledId: number };
+  { readonly id: number; readonly task: Task } | { readonly cancelledId: number };
 
 type Reply<Result> =
   | { readonly id: number; readonly result: Result }

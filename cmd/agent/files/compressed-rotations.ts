@@ -122,7 +122,7 @@ export class CompressedRotations {
     try {
       await text.seek(position.offset, signal);
       const encoding = checkTextFile(text.head, targets[0]!.encoding);
-      for (let readSize = READ_BLOCK_BYTES; !signal.aborted; ) {
+      for (let readSize = READ_BLOCK_BYTES; !signal.aborted;) {
         const upcomingBytes = await text.peek(readSize);
         const isLast = upcomingBytes.length < readSize;
         const completeBytes = findLastLineEnd(upcomingBytes, encoding);

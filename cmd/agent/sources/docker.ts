@@ -305,7 +305,7 @@ export class DockerSource implements Source {
     state.isResumed &&= lastNs !== undefined;
     if (lastNs === undefined) return undefined;
     await this.#readUpToPowerCut(state, signal);
-    for (let previousEndNs: bigint | undefined; ; ) {
+    for (let previousEndNs: bigint | undefined; ;) {
       const { sinceNs } = state.cursor;
       const endNs = findEndNs(state.cursor);
       const range = { sinceNs, readNs: endNs - 1n };

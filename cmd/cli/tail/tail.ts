@@ -114,7 +114,7 @@ export async function follow(flags: Flags, query: string): Promise<number> {
   let hasConnected = false;
   // Each iteration is one connection. A frame or a successful catch-up resets the count of
   // failures.
-  for (let failures = 0; ; ) {
+  for (let failures = 0; ;) {
     const target = withParams(PATH, new URLSearchParams({ ...params, start: printer.startParam }));
     // As with other requests, a terminal is spared the URL.
     if (failures === 0 && !flags.isEnabled("quiet") && !process.stderr.isTTY)

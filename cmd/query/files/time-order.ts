@@ -49,7 +49,7 @@ export function detectOrderInHead(reader: LogReader): Order | undefined {
 /** Consumes the start of the file. */
 export async function detectOrder(reader: LogReader): Promise<Order> {
   const steps = new StepCounter();
-  for (let bytes = 0; bytes < SAMPLE_BYTES; ) {
+  for (let bytes = 0; bytes < SAMPLE_BYTES;) {
     const text = await reader.next();
     if (text === undefined) break;
     steps.add(parseRows(text, reader));

@@ -52,7 +52,7 @@ export class ChunkWriter {
 
   /** Appends sorted rows, which must neither precede nor repeat the stream's previous rows. */
   async write(stream: StreamId, block: Block): Promise<void> {
-    for (let row = 0; row < block.rows; ) {
+    for (let row = 0; row < block.rows;) {
       const openChunk = this.#getOrOpenChunk(stream, block.times[row]!);
       const { builder } = openChunk;
       const end = rowsWithin(block, block.times[row]!, openChunk.end).end;

@@ -73,7 +73,7 @@ test("without a limit, SyslogFrames yields all of a long message, in pieces of w
     const bytes = utf8(`${size + 3} ${message}${message}\n<2>next\n${message}`);
     const frames = new SyslogFrames(0);
     const pieces: string[] = [];
-    for (let start = 0; start < bytes.length; )
+    for (let start = 0; start < bytes.length;)
       pieces.push(...frames.add(bytes.subarray(start, (start += random.int(1, 100_000)))));
     pieces.push(...frames.end());
     assert.ok(pieces.join("") === `${message}${message}<2>next${message}`);

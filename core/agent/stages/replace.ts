@@ -26,7 +26,7 @@ export function replaceStage(config: YamlValue, deps: StageDeps): SimpleStage {
     const replacementsByGroupName = new Map<string, string>();
     let out = "";
     let copiedUpTo = 0;
-    for (const match = regex.scanBounds(text); match.next(); ) {
+    for (const match = regex.scanBounds(text); match.next();) {
       const { bounds } = match;
       // `bounds` has a start and an end offset for each group. Group 0 is the whole match.
       for (let group = 1; 2 * group < bounds.length; group++) {

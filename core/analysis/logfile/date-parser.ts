@@ -14,12 +14,7 @@ import { isColon, TimeOfDayParser } from "./time-of-day-parser.ts";
 
 /** The family of a date format. The lines of one log usually share it. */
 export type DateShape =
-  | "year-first"
-  | "day-first"
-  | "month-first"
-  | "month-name"
-  | "klog"
-  | "epoch";
+  "year-first" | "day-first" | "month-first" | "month-name" | "klog" | "epoch";
 
 export interface DateParserOptions {
   /** The time zone for timestamps that do not specify one. */

@@ -114,7 +114,7 @@ export class LineBounds {
   split(text: Uint8Array, limit = Number.POSITIVE_INFINITY): void {
     this.count = 0;
     const usesWasm = text.length >= MIN_WASM_BYTES && !Number.isFinite(limit);
-    for (let offset = 0; offset < text.length && this.count < limit; ) {
+    for (let offset = 0; offset < text.length && this.count < limit;) {
       const lines = usesWasm ? splitWindow(text, offset) : undefined;
       if (lines !== undefined) {
         this.addAll(lines);

@@ -369,7 +369,7 @@ export class LineTimestamper {
    * Searches [from, end) backwards for a line with a timestamp. Returns that line's offset, or −1.
    */
   #findPreviousTimestamp(text: Uint8Array, end: number, from: number): number {
-    for (let stop = end - 1; stop > from; ) {
+    for (let stop = end - 1; stop > from;) {
       const start = text.lastIndexOf(NEWLINE, stop - 1) + 1;
       if (start < from) return -1;
       if (this.#finder.find(text, start, stop)) return start;

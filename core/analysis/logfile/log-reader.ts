@@ -393,7 +393,7 @@ const MAX_EVENT_BYTES = 4 << 20;
 
 /** Returns the offset of the last line that is not a continuation. */
 function findLastEventStart(text: Uint8Array, timestamper: LineTimestamper): number {
-  for (let stop = text.length - 1; stop > 0; ) {
+  for (let stop = text.length - 1; stop > 0;) {
     const start = text.lastIndexOf(NEWLINE, stop - 1) + 1;
     if (timestamper.startsEvent(text, start, stop)) return start;
     stop = start - 1;

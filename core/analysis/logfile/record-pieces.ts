@@ -214,7 +214,7 @@ export class PieceFinder {
   #findFreshStart(end: number): number {
     let start = end;
     // A trace spans only so many lines that are neither indented nor its frames.
-    for (let plainLines = 0; start > this.#offset && plainLines <= MAX_UNDECIDED_LINES + 2; ) {
+    for (let plainLines = 0; start > this.#offset && plainLines <= MAX_UNDECIDED_LINES + 2;) {
       const stop = start;
       start = stop < 2 ? 0 : this.#text.lastIndexOf(NEWLINE, stop - 2) + 1;
       const text = readProgramText(fromUtf8(this.#text, start, stop));

@@ -87,7 +87,7 @@ const PAIR = /([\w.@/-]+)=(?:"((?:\\.|[^"\\])*)"|([^\s"]*))(?:\s+|$)/y;
 
 export function logfmtFields(line: string): Field[] | undefined {
   const fields: Field[] = [];
-  for (PAIR.lastIndex = 0; PAIR.lastIndex < line.length; ) {
+  for (PAIR.lastIndex = 0; PAIR.lastIndex < line.length;) {
     const match = PAIR.exec(line);
     if (match === null) return undefined;
     fields.push([match[1]!, match[3] ?? unescapeValue(match[2]!)]);

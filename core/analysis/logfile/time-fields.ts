@@ -89,7 +89,7 @@ export function findInLogfmt(
   end: number,
   accept: TryParseTimestamp,
 ): boolean {
-  for (let offset = start; offset < end; ) {
+  for (let offset = start; offset < end;) {
     const keyStart = offset;
     while (
       offset < end &&

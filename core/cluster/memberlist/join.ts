@@ -79,7 +79,7 @@ const SEED_CHECK_MS = 15_000;
 export async function rejoinPeriodically(deps: JoinDeps): Promise<void> {
   const { settings, clock, signal, resolveSeeds, join, isMember } = deps;
   const rejoinMs = settings.rejoinMs > 0 ? settings.rejoinMs : Number.POSITIVE_INFINITY;
-  for (let lastMs = clock.ticksMs(); ; ) {
+  for (let lastMs = clock.ticksMs(); ;) {
     await clock.sleep(Math.min(SEED_CHECK_MS, rejoinMs), signal);
     if (signal.aborted) return;
     const isDue = clock.ticksMs() - lastMs >= rejoinMs;

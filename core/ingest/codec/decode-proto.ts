@@ -247,7 +247,7 @@ class PushReader {
 
   /** Groups are deprecated, but decoders must still skip them. */
   #skipGroup(end: number): void {
-    for (let depth = 1; depth > 0; ) {
+    for (let depth = 1; depth > 0;) {
       const wire = this.#readTag(end) & 7;
       if (wire === WIRE.group) depth++;
       else if (wire === WIRE.groupEnd) depth--;

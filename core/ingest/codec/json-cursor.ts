@@ -110,7 +110,7 @@ export class JsonCursor {
   #unescape(from: number): void {
     const bytes = this.bytes;
     let to = from;
-    for (let at = from; at < bytes.length; ) {
+    for (let at = from; at < bytes.length;) {
       const byte = bytes[at]!;
       if (byte === QUOTE) {
         this.end = to;

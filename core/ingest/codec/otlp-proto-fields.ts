@@ -191,7 +191,7 @@ export class ProtoFieldReader {
 
   /** Groups are deprecated, but decoders must still skip them. */
   #skipGroup(end: number): void {
-    for (let depth = 1; depth > 0; ) {
+    for (let depth = 1; depth > 0;) {
       const wire = this.cursor.uvarint() & 7;
       if (wire === WIRE.group) depth++;
       else if (wire === WIRE.groupEnd) depth--;

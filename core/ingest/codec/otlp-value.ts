@@ -12,14 +12,7 @@ import { tooMany } from "./rows-builder.ts";
 
 /** A decoded value. Integers are bigints, so that 64-bit values keep their precision. */
 export type OtlpValue =
-  | null
-  | string
-  | boolean
-  | bigint
-  | number
-  | Uint8Array
-  | readonly OtlpValue[]
-  | OtlpMap;
+  null | string | boolean | bigint | number | Uint8Array | readonly OtlpValue[] | OtlpMap;
 
 /** If a key is repeated, the last value wins. */
 export type OtlpMap = ReadonlyMap<string, OtlpValue>;

@@ -70,7 +70,7 @@ test("the kernel gives the results of detectLevelFast() for the streams of a pus
     const bounds = [0];
     for (const { length } of lines) bounds.push(bounds.at(-1)! + length);
     const blocks: Block[] = [];
-    for (let first = 0; first < lines.length; ) {
+    for (let first = 0; first < lines.length;) {
       const rows = Math.min(lines.length - first, random.pick([0, 1, 2, 40]));
       const starts = Uint32Array.from(bounds.slice(first, first + rows));
       const ends = Uint32Array.from(bounds.slice(first + 1, first + rows + 1));

@@ -191,7 +191,7 @@ export class PartKeeper {
           .read(extent)
           .then((stored) => decodeSection(stored, allocate))
           .catch((error) => ignoreDamage(error) ?? lines.noteDamage(part, frame, error));
-        for (const run = new RunCursor(plain ?? new Uint8Array(0)); run.next(); ) {
+        for (const run = new RunCursor(plain ?? new Uint8Array(0)); run.next();) {
           const chunk = lines.chunks.get(run.key);
           if (chunk === undefined) continue;
           // Without the old declarations, any chunk may depend on this part for its stream.

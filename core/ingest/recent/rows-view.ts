@@ -114,7 +114,7 @@ export function findFrames(
   visit: (frame: number) => void,
 ): void {
   const { firstFrame = 0, endFrame = 0 } = tenants.get(tenant) ?? {};
-  for (let frame = firstFrame, position = 0; position < keys.length; ) {
+  for (let frame = firstFrame, position = 0; position < keys.length;) {
     frame = lowerBound(frames.lastKeys, keys[position]!, frame, endFrame);
     if (frame === endFrame) return;
     position = lowerBound(keys, frames.firstKeys[frame]!, position, keys.length);
@@ -244,7 +244,7 @@ class BatchReader {
   #readFrame(part: Part, frame: number, plain: Uint8Array): void {
     const isIndexed = this.#view.indexed.has(part);
     const address = FRAMES_PER_PART * part.number + frame;
-    for (const run = new RunCursor(plain); run.next(); ) {
+    for (const run = new RunCursor(plain); run.next();) {
       const readings = this.#byKey.get(run.key);
       if (readings === undefined) continue;
       for (const { text, rowsByFrame, collector } of readings) {

@@ -20,7 +20,7 @@ export function rawText(bytes: Uint8Array): string {
 function decodeWithEscapes(bytes: Uint8Array): string {
   let text = "";
   let start = 0;
-  for (let offset = 0; offset < bytes.length; ) {
+  for (let offset = 0; offset < bytes.length;) {
     const size = runeSize(bytes, offset, bytes.length);
     offset += size;
     if (size > 0) continue;

@@ -63,7 +63,7 @@ export function scanRows(
   // Two results per line are needed, and the rest is room to grow.
   if (results.length < 2 * count) results = new Int32Array(3 * count);
   kernel.argument.set(argument);
-  for (let firstRow = 0; firstRow < count; ) {
+  for (let firstRow = 0; firstRow < count;) {
     const from = starts[firstRow]!;
     const limit = Math.min(count, firstRow + kernel.starts.length);
     const end = lowerBound(ends, from + kernel.text.length, firstRow, limit);
@@ -117,7 +117,7 @@ export function searchLines(
   // A text that is already in the kernels' memory is searched as one window.
   const windowBytes = text.buffer === kernel.text.buffer ? text.length : kernel.text.length;
   kernel.argument.set(needles);
-  for (let from = 0; from < text.length; ) {
+  for (let from = 0; from < text.length;) {
     const limit = from + windowBytes;
     const end = limit < text.length ? text.lastIndexOf(NEWLINE, limit - 1) + 1 : text.length;
     if (end <= from) return false;

@@ -16,7 +16,7 @@ import { Corrupt } from "../../model/errors.ts";
  */
 export function lz4DecodedSize(bytes: Uint8Array, start: number, end: number): number {
   let size = 0;
-  for (let cursor = start; cursor < end; ) {
+  for (let cursor = start; cursor < end;) {
     const token = bytes[cursor++]!;
     let literalLength = token >>> 4;
     if (literalLength === MAX_NIBBLE) {
@@ -73,7 +73,7 @@ export function lz4DecodeBlock(
       cursor += literalLength;
       inputOffset += literalLength;
     } else {
-      for (const last = inputOffset + literalLength; inputOffset < last; )
+      for (const last = inputOffset + literalLength; inputOffset < last;)
         out[cursor++] = bytes[inputOffset++]!;
     }
     if (inputOffset >= end) return cursor;
@@ -139,7 +139,7 @@ export function lz4EncodeBlock(
   hashTable.fill(-1);
   let literalStart = start;
   let misses = 0;
-  for (let position = start; position < limit; ) {
+  for (let position = start; position < limit;) {
     const word = view.getInt32(position, true);
     const slot = Math.imul(word, HASH_MULTIPLIER) >>> (32 - HASH_BITS);
     const candidate = hashTable[slot]!;

@@ -9,7 +9,7 @@ export function readBlockSize(
 ): { size: number; dataOffset: number } {
   let size = 0;
   let scale = 1;
-  for (let dataOffset = start; dataOffset < end && dataOffset < start + 5; ) {
+  for (let dataOffset = start; dataOffset < end && dataOffset < start + 5;) {
     const byte = bytes[dataOffset++]!;
     size += (byte & 0x7f) * scale;
     if (byte < 0x80 && size < 2 ** 32) return { size, dataOffset };

@@ -104,7 +104,7 @@ function readFrame(cursor: ByteCursor, maxSize: number): ZstdFrame {
   if (window > Math.max(maxSize, MAX_WINDOW_SIZE)) {
     throw new Corrupt(`zstd window is ${window} bytes`);
   }
-  for (let last = false; !last; ) {
+  for (let last = false; !last;) {
     const header = cursor.u8() | (cursor.u8() << 8) | (cursor.u8() << 16);
     const type = (header >>> 1) & 3;
     if (type === RESERVED_BLOCK) throw new Corrupt(`zstd block type is ${type}`);

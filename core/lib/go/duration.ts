@@ -170,7 +170,7 @@ export function parsePromDuration(text: string): bigint {
   if (text === "") throw new GoError("empty duration string");
   let sum = 0n;
   let lastUnit = -1;
-  for (let rest = text; rest !== ""; ) {
+  for (let rest = text; rest !== "";) {
     const [matched, digits = "", name = ""] = /^(\d*)(\D*)/.exec(rest)!;
     if (digits === "" || name === "" || BigInt(digits) >= 2n ** 64n)
       throw invalidPromDuration(text);

@@ -40,7 +40,7 @@ export function parseTimePrefix(
 /** Skips literal layout text. A space in the layout matches any number of spaces. */
 function skipText(value: string, text: string): string | undefined {
   let rest = value;
-  for (let position = 0; position < text.length; ) {
+  for (let position = 0; position < text.length;) {
     if (text[position] === " ") {
       if (rest !== "" && rest[0] !== " ") return undefined;
       while (text[position] === " ") position += 1;

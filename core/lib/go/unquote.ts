@@ -61,7 +61,7 @@ function decodeEscapes(
   { quote, byteToText, loneSurrogate }: EscapeOptions,
 ): string | undefined {
   let out = "";
-  for (let offset = 0; offset < text.length; ) {
+  for (let offset = 0; offset < text.length;) {
     const char = text[offset]!;
     if (char === quote || char === "\n") return undefined;
     if (char !== "\\") {

@@ -20,7 +20,7 @@ export function parseLabels(text: string): Labels {
 function parseSimple(text: string): Labels | undefined {
   if (!SIMPLE.test(text)) return undefined;
   const pairs: Label[] = [];
-  for (let offset = 1; offset < text.length; ) {
+  for (let offset = 1; offset < text.length;) {
     const equals = text.indexOf("=", offset);
     const end = text.indexOf('"', equals + 2);
     const name = text.slice(offset, equals);
@@ -117,7 +117,7 @@ class LabelParser {
   #scanString(quoteMark: string): Token {
     const start = this.#offset;
     let value = "";
-    for (let offset = start + 1; ; ) {
+    for (let offset = start + 1; ;) {
       const char = charAt(this.#text, offset);
       if (char === quoteMark) return this.#take("string", offset + 1 - start, value);
       if (char === "" || (char === "\n" && quoteMark !== "`")) {

@@ -35,12 +35,7 @@ export interface CharClass {
 }
 
 export type Assertion =
-  | "beginLine"
-  | "endLine"
-  | "beginText"
-  | "endText"
-  | "wordBoundary"
-  | "noWordBoundary";
+  "beginLine" | "endLine" | "beginText" | "endText" | "wordBoundary" | "noWordBoundary";
 
 export interface Capture {
   readonly kind: "capture";

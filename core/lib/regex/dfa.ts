@@ -96,7 +96,7 @@ export class Dfa {
     let state = this.#startState;
     if (state <= matchState) return state === matchState;
     this.#budget.reset();
-    for (let position = start; position < end; ) {
+    for (let position = start; position < end;) {
       const byte = text[position]!;
       let classId: number;
       if (byte < 0x80) {
@@ -130,7 +130,7 @@ export class Dfa {
     let state = this.#startState;
     if (state <= matchState) return state === matchState;
     this.#budget.reset();
-    for (let position = 0; position < text.length; ) {
+    for (let position = 0; position < text.length;) {
       const unit = text.charCodeAt(position);
       let classId: number;
       if (unit < 0x80) {

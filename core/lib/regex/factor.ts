@@ -75,7 +75,7 @@ function factorLeadingNodes(subs: readonly Node[]): Node[] {
 /** Runs of single characters become one class. */
 function mergeCharRuns(subs: readonly Node[]): Node[] {
   const out: Node[] = [];
-  for (let index = 0; index < subs.length; ) {
+  for (let index = 0; index < subs.length;) {
     const start = index;
     while (index < subs.length && isOneChar(subs[index]!)) index += 1;
     if (index === start) out.push(subs[index++]!);

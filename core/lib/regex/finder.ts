@@ -150,7 +150,7 @@ export class TextSearch {
     const { dfa } = this.#finder;
     dfa.resetBudget();
     let state = dfa.getEndState(text);
-    for (let end = text.length; ; ) {
+    for (let end = text.length; ;) {
       const liveSet = liveSets[state]!;
       const generation = dfa.generation;
       const start = dfa.scanBackwards(text, { from: end, row: state, until: 0 }, states);

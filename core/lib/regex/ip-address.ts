@@ -44,7 +44,7 @@ export function compareAddresses(a: Address, b: Address): number {
 function readIpv4(text: Uint8Array, start: number, end: number): number | undefined {
   let bits = 0;
   let octetCount = 0;
-  for (let offset = start; offset <= end; ) {
+  for (let offset = start; offset <= end;) {
     const first = offset;
     let octet = 0;
     while (offset < end && isDigit(text[offset]!)) octet = octet * 10 + text[offset++]! - ZERO;

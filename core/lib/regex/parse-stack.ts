@@ -152,7 +152,7 @@ export class NodeStack {
     // Remove the bar marker, which leaves the alternatives on top.
     if (this.#moveBelowBar()) this.#items.pop();
     const subs: Node[] = [];
-    for (let top = this.#items.at(-1); top?.kind === "chars" || isNode(top); ) {
+    for (let top = this.#items.at(-1); top?.kind === "chars" || isNode(top);) {
       subs.push(normalize(top));
       this.#items.pop();
       top = this.#items.at(-1);

@@ -58,7 +58,7 @@ class Parser {
   }
 
   parse(): Node {
-    for (let offset = 0; offset < this.#pattern.length; ) {
+    for (let offset = 0; offset < this.#pattern.length;) {
       const previousRepeatOffset = this.#repeatOffset;
       this.#repeatOffset = undefined;
       offset = this.#parseElement(offset, previousRepeatOffset);

@@ -107,7 +107,7 @@ export class Regex {
   /** Returns the offsets of all matches. */
   findAll(text: string): { start: number; end: number }[] {
     const found = [];
-    for (const match = this.scan(text); match.next(); )
+    for (const match = this.scan(text); match.next();)
       found.push({ start: match.start, end: match.end });
     return found;
   }

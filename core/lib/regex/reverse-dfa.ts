@@ -205,7 +205,7 @@ export class ReverseDfa {
     // Each step consumes the character text[start, position), whose class is `classId`. The
     // character before it begins at `startBefore` and supplies the context.
     let start = from - unitsBefore(text, from);
-    for (let position = from; position > until; ) {
+    for (let position = from; position > until;) {
       let startBefore = start - 1;
       let previousClassId: number;
       // At the start of the text, the dummy value 0x80 selects the slow path, which handles that

@@ -24,8 +24,7 @@ interface Filters {
 }
 
 export type Simplified<Mode extends SimplifyMode> =
-  | Filters[Mode]
-  | { readonly kind: "regex"; readonly regex: Regex };
+  Filters[Mode] | { readonly kind: "regex"; readonly regex: Regex };
 
 /** The pattern matches if any of the filters does. Throws BadRequest if it is invalid. */
 export function simplifyRegex<Mode extends SimplifyMode>(

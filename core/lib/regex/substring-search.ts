@@ -32,7 +32,7 @@ export class SubstringSearch {
     const skips = this.#skips;
     const final = bytes[last]!;
     let budget = MAX_COMPARISONS_PER_BYTE * (end - start);
-    for (let offset = start + last; offset < end; ) {
+    for (let offset = start + last; offset < end;) {
       const byte = text[offset]!;
       if (byte === final) {
         let index = last - 1;

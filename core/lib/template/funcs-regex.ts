@@ -28,7 +28,7 @@ export function replaceMatches(
   let size = 0;
   let offset = 0;
   options.budget.chargeStep(text.length);
-  for (const match = regex.scan(text); match.next(); ) {
+  for (const match = regex.scan(text); match.next();) {
     options.budget.chargeMatch();
     pieces.push(text.slice(offset, match.start));
     size += match.start - offset;

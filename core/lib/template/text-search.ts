@@ -18,7 +18,7 @@ export function splitText(text: string, part: string): string[] {
   const units = toCodeUnits(text);
   const needle = toCodeUnits(part);
   const pieces: string[] = [];
-  for (let from = 0; ; ) {
+  for (let from = 0; ;) {
     const offset = findLinear(units, needle, { from, end: text.length });
     if (offset < 0) return [...pieces, text.slice(from)];
     pieces.push(text.slice(from, offset));

@@ -11,16 +11,7 @@ import type { Zone } from "../go/zone.ts";
  * a float64. Arrays and objects come from functions such as fromJson.
  */
 export type Value =
-  | undefined
-  | null
-  | boolean
-  | string
-  | number
-  | Int
-  | Time
-  | LabelMap
-  | JsonArray
-  | JsonObject;
+  undefined | null | boolean | string | number | Int | Time | LabelMap | JsonArray | JsonObject;
 
 export type JsonArray = readonly Value[];
 export type JsonObject = { readonly [key: string]: Value };

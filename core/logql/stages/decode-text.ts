@@ -40,7 +40,7 @@ export function sanitizeText(text: string): string {
 function decodeInvalid(bytes: Uint8Array, start: number, end: number): string {
   let out = "";
   let validStart = start;
-  for (let offset = start; offset < end; ) {
+  for (let offset = start; offset < end;) {
     const size = runeSize(bytes, offset, end);
     if (size > 0) {
       offset += size;

@@ -39,7 +39,7 @@ export function withoutEscapes(
 ): string | undefined {
   let out = "";
   let textStart = start;
-  for (let offset = start; offset < end; ) {
+  for (let offset = start; offset < end;) {
     const nextOffset = findEscapeEnd(text, offset, end);
     if (nextOffset < 0) offset++;
     else {

@@ -130,7 +130,7 @@ export class KeyTable {
     const old = this.#buckets;
     this.#buckets = new Array<Slot | undefined>(4 * old.length).fill(undefined);
     for (const chain of old) {
-      for (let slot = chain; slot !== undefined; ) {
+      for (let slot = chain; slot !== undefined;) {
         const { next } = slot;
         this.#link(slot);
         slot = next;

@@ -84,7 +84,7 @@ class MultiLiteralPredicate implements LinePredicate {
   }
 
   #matchesAt(text: Uint8Array, offset: number, end: number): boolean {
-    for (let low = 0, high = this.#needles.length; low < high; ) {
+    for (let low = 0, high = this.#needles.length; low < high;) {
       const middle = (low + high) >> 1;
       const order = this.#compare(this.#needles[middle]!, text, offset, end);
       if (order === 0) return true;

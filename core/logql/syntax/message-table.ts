@@ -51,7 +51,7 @@ export class MessageTable {
   }
 
   #parse(tokens: readonly Pick<Token, "kind">[], stack: number[]): ParseFailure | undefined {
-    for (let index = 0; index < tokens.length; ) {
+    for (let index = 0; index < tokens.length;) {
       const { kind } = tokens[index]!;
       const [shifts = "", , defaultReduction = "", reductions = ""] = this.#getStateFields(
         stack.at(-1)!,

@@ -112,7 +112,7 @@ export class TextScanner {
       while (this.char !== "\n" && this.char !== "") this.advance();
       return;
     }
-    for (let last = ""; this.char !== ""; ) {
+    for (let last = ""; this.char !== "";) {
       const char = this.char;
       this.advance();
       if (last === "*" && char === "/") return;

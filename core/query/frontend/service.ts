@@ -186,7 +186,7 @@ function pagedLines(
   // The empty cursor requests the first page. Undefined means that no page is left.
   let cursor: string | undefined = request.cursor ?? "";
   async function* pages() {
-    for (let remaining = request.limit; remaining > 0 && cursor !== undefined; ) {
+    for (let remaining = request.limit; remaining > 0 && cursor !== undefined;) {
       const response = await run({ ...request, cursor, limit: Math.min(remaining, pageLines) });
       addStats(scan, response.stats.scan);
       const lines = await mergeLines([response], request);

@@ -228,7 +228,7 @@ function splitSize({ expr, params }: FrontendQuery): bigint {
 export function splitRange(range: TimeRange, step: bigint, size: bigint): TimeRange[] {
   if (size <= 0n || range.end <= range.start) return [range];
   const splits: TimeRange[] = [];
-  for (let start = range.start; start <= range.end; ) {
+  for (let start = range.start; start <= range.end;) {
     const end = start + floorTo(floorTo(start, size) + size - 1n - start, step);
     splits.push({ start, end: minBigInt(end, range.end) });
     start = end + step;

@@ -204,7 +204,7 @@ export function chooseCopies<Listing extends MemberSummaries>(
   replication: Replication,
 ): Copy<Listing>[][] {
   const groups = new Map<number, DistinctCopy<Listing>[]>();
-  for (let rank = 0; rank !== Infinity; ) {
+  for (let rank = 0; rank !== Infinity;) {
     let nextRank = Infinity;
     for (const listing of listings) {
       const { summaries } = listing;

@@ -34,7 +34,7 @@ function digest(entries: readonly Entry[]): ChunkDigests {
 
 function cutIntoChunks(entries: readonly Entry[], random: Random) {
   const chunks = [];
-  for (let first = 0; first < entries.length; )
+  for (let first = 0; first < entries.length;)
     chunks.push(digest(entries.slice(first, (first += random.int(1, 1500)))).snapshot());
   return chunks;
 }

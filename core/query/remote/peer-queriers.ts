@@ -92,7 +92,7 @@ async function* encodeShare({
   work,
   items,
 }: Share): AsyncGenerator<MessageInit<typeof SHARE_REQUEST>> {
-  for (let next = 0; next < items.length; ) {
+  for (let next = 0; next < items.length;) {
     const head = next === 0 ? { release: PLAN_VERSION, work } : {};
     const labels: string[] = [];
     const windows: SizedStreamWindow[] = [];

@@ -332,7 +332,7 @@ export class Snapshot implements RemoteReader {
     const ms = Number.isFinite(maxMissed) ? KEEPALIVE_INTERVAL_MS : Infinity;
     const timeout = { clock: this.#deps.clock, ms, signal };
     this.#isExchanging = true;
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       const pending = this.#responses.next();
       let next = await waitAtMost(timeout, pending);
       for (let missed = 1; next === undefined; missed++) {

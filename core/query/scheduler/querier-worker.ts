@@ -123,7 +123,7 @@ async function handleEach<Message>(
   handle: (message: Message, cancelled: AbortSignal) => Promise<void>,
 ): Promise<void> {
   try {
-    for (let next = messages.next(); ; ) {
+    for (let next = messages.next(); ;) {
       const current = await unlessAborted(closing, next);
       if (current === undefined || current.done) return;
       const cancelled = new AbortController();

@@ -109,7 +109,7 @@ export class AlertQueue {
 
   async #send(): Promise<void> {
     const { clock, logger, meter } = this.#deps;
-    for (let failures = 0; this.#pending.size > 0; ) {
+    for (let failures = 0; this.#pending.size > 0;) {
       if (this.target.webhook !== undefined) {
         await this.#waitForRateLimit();
         this.#remove([...this.#pending.values()].filter((each) => each.isHandedOver?.()));

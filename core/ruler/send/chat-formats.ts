@@ -102,7 +102,7 @@ function createFormat({ name, rateLimit, render, fits, wrap }: ChatService): Mes
 function findLargest(max: number, passes: (value: number) => boolean): number {
   if (max === 1 || passes(max)) return max;
   let low = 1;
-  for (let high = max; high - low > 1; ) {
+  for (let high = max; high - low > 1;) {
     const middle = (low + high) >> 1;
     if (passes(middle)) low = middle;
     else high = middle;

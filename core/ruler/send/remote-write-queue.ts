@@ -136,7 +136,7 @@ export class WriteQueue {
   /** Sends the spooled requests in order, retrying each until it is accepted or dropped. */
   async #send(): Promise<void> {
     const { clock, logger, meter } = this.#deps;
-    for (let failures = 0; this.#spool.pending.size > 0; ) {
+    for (let failures = 0; this.#spool.pending.size > 0;) {
       const oldest: SpooledRequest = this.#spool.pending.values().next().value!;
       const { minBackoffMs, maxBackoffMs, retriesOn429 } = this.target;
       const failure = await this.#post(oldest).catch((error) => ({

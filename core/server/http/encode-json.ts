@@ -111,7 +111,7 @@ function* encodeStreams(
   for (const { labels, entries } of streams) {
     text += `${separator}{"stream":${encodeLabels(labels)},"values":[`;
     separator = ",";
-    for (let first = 0; first < entries.length; ) {
+    for (let first = 0; first < entries.length;) {
       const batch = encodeBatch(entries, first);
       text += first > 0 ? `,${batch.text}` : batch.text;
       first += batch.count;

@@ -107,7 +107,7 @@ export class MissedDeletes {
 
   async #watch(signal: AbortSignal): Promise<void> {
     const { clock } = this.#context;
-    for (let wasAbsent = false; ; ) {
+    for (let wasAbsent = false; ;) {
       await clock.sleep(WATCH_PERIOD_MS, signal);
       if (signal.aborted) return;
       const isAbsent = this.#observe();

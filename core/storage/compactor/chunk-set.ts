@@ -45,7 +45,7 @@ export class ChunkSet {
   #readChecksums(fingerprint: bigint): Set<number> {
     this.#blocks ??= this.#writeBlocks();
     let low = 0;
-    for (let high = this.#firsts.length; low < high; ) {
+    for (let high = this.#firsts.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.#firsts[middle]! <= fingerprint) low = middle + 1;
       else high = middle;

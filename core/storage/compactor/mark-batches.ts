@@ -24,7 +24,7 @@ export async function* readMarkBatches(
   deps: MemoryDeps & { readonly objects: ObjectStore; readonly signal?: AbortSignal },
 ): AsyncGenerator<MarkBatch> {
   const maxBytes = BYTES_PER_CHUNK * maxChunksPerBatch(deps);
-  for (let next = 0; next < keys.length; ) {
+  for (let next = 0; next < keys.length;) {
     const files: MarkFile[] = [];
     const marks = new Map<string, StoredMark>();
     let bytes = 0;

@@ -182,7 +182,7 @@ export class Marker {
 
   /** The marks are durable when this resolves. */
   async mark(marks: readonly Mark[], atMs = this.#clock.nowMs()): Promise<void> {
-    for (let next = 0; next < marks.length; ) {
+    for (let next = 0; next < marks.length;) {
       const batch: Mark[] = [];
       let reasonsLength = 0;
       while (

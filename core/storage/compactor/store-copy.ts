@@ -256,7 +256,7 @@ export class StoreCopy {
       });
       await writer.finishUnindexed(carried);
     }
-    for (let row = 0; row < this.#listed.count; ) {
+    for (let row = 0; row < this.#listed.count;) {
       const orphans: ChunkName[] = [];
       for (; row < this.#listed.count && orphans.length < ORPHANS_PER_GROUP; row++) {
         const name = this.#listed.idAt(row);

@@ -181,7 +181,7 @@ export class RemoteStore implements ObjectStore {
     // empty objects that web consoles create as folder placeholders.
     const isWanted = ({ key, size }: ObjectInfo) =>
       (size > 0 || !key.endsWith("/")) && (!startAfter || compareText(key, startAfter) > 0);
-    for (let next: ListQuery | undefined = query; next !== undefined; ) {
+    for (let next: ListQuery | undefined = query; next !== undefined;) {
       const pageQuery: ListQuery = next;
       const request = (attempt: Attempt) => this.#driver.list(bucket, pageQuery, attempt);
       let page: ListPage;

@@ -94,7 +94,7 @@ export async function readDirectory(read: ReadRange, size: number): Promise<Dire
     frames.lastMs.push(Number(cursor.varint64()));
   }
   const tenants = new Map<string, TenantRows>();
-  for (let firstFrame = 0; cursor.remaining > 0; ) {
+  for (let firstFrame = 0; cursor.remaining > 0;) {
     const tenant = cursor.string();
     const endFrame = cursor.uvarint();
     const shares = { start: cursor.uvarint(), end: cursor.uvarint() };
@@ -107,7 +107,7 @@ export async function readDirectory(read: ReadRange, size: number): Promise<Dire
 
 export function* readShares(plain: Uint8Array): Generator<ChunkShare> {
   const cursor = new ByteCursor(plain);
-  for (let key = 0; cursor.remaining > 0; ) {
+  for (let key = 0; cursor.remaining > 0;) {
     key += cursor.uvarint();
     const rows = cursor.uvarint();
     yield { key, rows, bytes: cursor.uvarint(), minTime: cursor.i64(), maxTime: cursor.i64() };

@@ -48,7 +48,7 @@ function buildPart(tenants: readonly Chunks[]): Uint8Array {
   for (const [tenant, chunks] of tenants.entries()) {
     const record = decodeRecord(encodeRowsRecord(chunks));
     assert.ok(record.kind === "rows");
-    for (const run = new RunCursor(record.runs); run.next(); ) writer.add(run);
+    for (const run = new RunCursor(record.runs); run.next();) writer.add(run);
     for (const declaration of record.declarations) writer.declare(declaration);
     writer.endTenant(`${tenant}`);
   }
@@ -57,7 +57,7 @@ function buildPart(tenants: readonly Chunks[]): Uint8Array {
 
 function readRuns(plain: Uint8Array): { key: number; rows: TestRow[] }[] {
   const runs = [];
-  for (const run = new RunCursor(plain); run.next(); )
+  for (const run = new RunCursor(plain); run.next();)
     runs.push({ key: run.key, rows: blockToRows(decodeRuns(plain, [run.start])) });
   return runs;
 }

@@ -10,13 +10,7 @@
  * - `unusual`: no data is lost, but no known writer produces these bytes.
  */
 export type FindingKind =
-  | "missing"
-  | "truncated"
-  | "damaged"
-  | "differs"
-  | "orphaned"
-  | "foreign"
-  | "unusual";
+  "missing" | "truncated" | "damaged" | "differs" | "orphaned" | "foreign" | "unusual";
 
 export interface Finding {
   readonly kind: FindingKind;

@@ -117,7 +117,7 @@ function findTokens(
   out: IntList,
 ): void {
   const minSize = gram + stride - 1;
-  for (let from = start; from + minSize <= end; ) {
+  for (let from = start; from + minSize <= end;) {
     // Scanning backwards from where the shortest token would end skips most bytes.
     let position = from + minSize - 1;
     let seenClasses = 0;

@@ -143,7 +143,7 @@ export class Segment {
   /** Locates each chunk of the run that begins at `position`. */
   splitRun(position: number, count: number): LocatedChunks[] {
     const chunks = [this.#locate(position, position)];
-    for (let next = position; chunks.length < count; ) {
+    for (let next = position; chunks.length < count;) {
       next = this.#findNext(next);
       chunks.push(this.#create(next, next, 1));
     }

@@ -13,7 +13,7 @@ export function newBitmap(rows: number): Int32Array {
 
 /** Adds the rows [from, end). */
 export function addRange(bitmap: Int32Array, from: number, end: number): void {
-  for (let row = from; row < end; ) {
+  for (let row = from; row < end;) {
     const count = Math.min(32 - (row & 31), end - row);
     // Set `count` bits from the row's position in its word. The shift by `row` wraps modulo 32.
     bitmap[row >> 5]! |= (-1 >>> (32 - count)) << row;

@@ -39,7 +39,7 @@ export async function encodeParts(
 export async function decodeParts(section: Uint8Array, codecs: Codecs): Promise<Uint8Array[]> {
   const cursor = new ByteCursor(section);
   const parts: Uint8Array[] = [];
-  for (let total = 0; cursor.remaining > 0; ) {
+  for (let total = 0; cursor.remaining > 0;) {
     const size = cursor.uvarint();
     total += size;
     if (total > MAX_SECTION_BYTES || parts.length === MAX_PARTS) {

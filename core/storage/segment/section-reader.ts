@@ -107,7 +107,7 @@ export class SectionReader {
   /** Checks every checksum, bypassing the cache. */
   async verify(access: IndexAccess): Promise<void> {
     const count = this.#offsets.length - 1;
-    for (let section = 0; section < count; ) {
+    for (let section = 0; section < count;) {
       access.signal?.throwIfAborted();
       const limit = this.#offsets[section]! + MAX_READ_BYTES;
       const reads = [this.#read(section++, access)];

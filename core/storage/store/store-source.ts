@@ -257,7 +257,7 @@ function addLocatedSpans(
   let latestEndMs = -Infinity;
   /** The chunks from the current one to before this one overlap no other. */
   let isolatedEnd = 0;
-  for (let index = 0; index < chunks.length; ) {
+  for (let index = 0; index < chunks.length;) {
     if (isolatedEnd <= index && chunks[index]!.fromMs > latestEndMs) {
       isolatedEnd = index;
       while (chunks[isolatedEnd]!.throughMs < (chunks[isolatedEnd + 1]?.fromMs ?? Infinity))

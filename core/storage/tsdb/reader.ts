@@ -198,7 +198,7 @@ export class IndexReader<Bytes extends ReadableBytes = ReadableBytes> {
     const refs = this.#postings.all();
     const cursor = this.#createCursor();
     let first = 0;
-    for (let end = refs.length; first < end; ) {
+    for (let end = refs.length; first < end;) {
       const middle = (first + end) >>> 1;
       cursor.seek(refs[middle]!);
       if (cursor.fingerprint < low) first = middle + 1;

@@ -68,7 +68,7 @@ class MetadataWriter {
     const bounds = this.#bounds;
     const end = 2 * pairStarts[row + 1]!;
     out.uvarint(pairStarts[row + 1]! - pairStarts[row]!);
-    for (let index = 2 * pairStarts[row]!; index < end; ) {
+    for (let index = 2 * pairStarts[row]!; index < end;) {
       // All out-of-range symbols share one extra slot, and are written as the empty string.
       const symbol = Math.min(pairs[index++]!, symbols.length);
       let copyEnd = bounds[2 * symbol + 1]!;

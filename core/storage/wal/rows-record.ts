@@ -39,7 +39,7 @@ export function endRowsRecord(
 export function readRowsRecord(cursor: ByteCursor): RowsRecord {
   const tenant = cursor.string();
   const runs = cursor.take(cursor.u32());
-  for (const run = new RunCursor(runs); run.next(); )
+  for (const run = new RunCursor(runs); run.next();)
     for (let row = 0; row < run.rows; row++) run.skipRow();
   return { kind: "rows", tenant, runs, declarations: readDeclarations(cursor) };
 }

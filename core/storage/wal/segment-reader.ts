@@ -113,7 +113,7 @@ class PageReader {
   *readPage(window: Uint8Array, start: number, windowOffset: number): Generator<RawRecord> {
     const pageEnd = start + PAGE_SIZE;
     let searches = 0;
-    for (let position = start; position < pageEnd && !isPadding(window, position, pageEnd); ) {
+    for (let position = start; position < pageEnd && !isPadding(window, position, pageEnd);) {
       const problem = this.#validate(window, position, pageEnd, windowOffset);
       if (problem !== undefined) {
         const next = findNextFragment(window, position, pageEnd, {

@@ -389,7 +389,7 @@ class ProductionRun {
         const metrics = await (await fetch(new URL("/metrics", url))).text();
         return Number(/^loki_ingester_flush_queue_length (.+)/m.exec(metrics)?.[1] ?? 0);
       };
-      for (let length = await readQueue(); length > 0; ) {
+      for (let length = await readQueue(); length > 0;) {
         const before = length;
         await waitUntil(`${url} makes progress`, async () => {
           await Bun.sleep(SCRAPE_PAUSE_MS_PER_STREAM * this.#plan.streams);

@@ -158,7 +158,7 @@ function failure(status: number, code: string): Reply {
  */
 function decodeAwsChunked(body: Buffer): Buffer<ArrayBuffer> {
   const chunks: Buffer[] = [];
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const end = body.indexOf("\r\n", offset);
     const size = Number.parseInt(body.toString("latin1", offset, end), 16);
     if (!size) return Buffer.concat(chunks);

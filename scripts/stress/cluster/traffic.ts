@@ -125,7 +125,7 @@ export class Traffic {
     const lines: string[] = [];
     const end = `${Math.ceil(Date.now() / 1000) + 1}`;
     const params = { query: SELECTOR, end, limit: `${PAGE_LINES}`, direction: "forward" };
-    for (let start = BigInt(this.#startSeconds) * 1_000_000_000n; ; ) {
+    for (let start = BigInt(this.#startSeconds) * 1_000_000_000n; ;) {
       const rows = await this.#query("query_range", { ...params, start: `${start}` });
       if (rows === undefined) return undefined;
       const entries = rows.flatMap(({ values }) => values);

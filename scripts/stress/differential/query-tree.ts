@@ -6,8 +6,7 @@
  * with any tree in `simpler`.
  */
 export type QueryTree =
-  | string
-  | { readonly parts: readonly QueryTree[]; readonly simpler: readonly QueryTree[] };
+  string | { readonly parts: readonly QueryTree[]; readonly simpler: readonly QueryTree[] };
 
 export function sequence(...parts: QueryTree[]): QueryTree {
   return { parts, simpler: [] };

@@ -53,7 +53,7 @@ export class Ledger {
 
   /** Pushes at least `totalBytes`, one push at a time. */
   async write(url: string, totalBytes: number): Promise<void> {
-    for (let bytes = 0; bytes < totalBytes; ) {
+    for (let bytes = 0; bytes < totalBytes;) {
       const body = this.nextBody();
       await pushWithRetries(url, body);
       bytes += body.length;

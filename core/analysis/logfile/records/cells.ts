@@ -11,7 +11,7 @@ const QUOTE = 0x22;
 export function splitCells(record: string, delimiter: string, limit = Infinity): string[] {
   const escapedQuote = delimiter === " " ? '\\"' : '""';
   const cells: string[] = [];
-  for (let start = 0; start <= record.length && cells.length < limit; ) {
+  for (let start = 0; start <= record.length && cells.length < limit;) {
     const close = record[start] === '"' ? findClosingQuote(record, start, delimiter) : -1;
     if (close >= 0 && (record[close + 1] ?? delimiter) === delimiter) {
       cells.push(record.slice(start + 1, close).replaceAll(escapedQuote, '"'));

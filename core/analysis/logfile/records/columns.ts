@@ -180,7 +180,7 @@ function isBlank(record: string): boolean {
 /** Returns the first lines that are not blank. With a delimiter, it returns CSV records. */
 function readRecords(head: Uint8Array, delimiter?: string): string[] {
   const records: string[] = [];
-  for (let start = 0; start < head.length && records.length < SAMPLE_RECORDS; ) {
+  for (let start = 0; start < head.length && records.length < SAMPLE_RECORDS;) {
     let end = delimiter === undefined ? -1 : findRecordEnd(head, start, delimiter);
     if (end < 0) end = head.indexOf(NEWLINE, start);
     if (end < 0) end = head.length;

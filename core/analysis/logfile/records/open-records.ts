@@ -37,7 +37,7 @@ export async function openRecords(
   options: SplitOptions,
 ): Promise<RecordStream> {
   let head = new Uint8Array(FIRST_READ_BYTES);
-  for (let size = 0; ; ) {
+  for (let size = 0; ;) {
     if (size === head.length) head = growArray(head);
     const count = await stream.read(head.subarray(size));
     size += count;

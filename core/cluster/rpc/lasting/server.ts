@@ -34,7 +34,7 @@ export function serveLastingStreams(handlers: RpcHandlers, deps: LastingServerDe
     let call: IncomingCall | undefined;
     outer.signal.addEventListener("abort", () => call?.abort());
     yield encodeFrame(FRAME.ready);
-    for (let next = readUntilCall(input, undefined); ; ) {
+    for (let next = readUntilCall(input, undefined); ;) {
       const frame = await unlessAborted(stopping, next);
       if (frame === undefined || outer.signal.aborted) return;
       const { header, request } = decodeCall(frame);

@@ -57,7 +57,7 @@ function findMatches(regex: Regex, text: string, count: number, { budget }: Call
   const found: { start: number; end: number }[] = [];
   budget.chargeStep(text.length);
   if (count === 0) return found;
-  for (const match = regex.scan(text); match.next(); ) {
+  for (const match = regex.scan(text); match.next();) {
     budget.chargeMatch();
     found.push({ start: match.start, end: match.end });
     if (found.length === count) break;

@@ -104,7 +104,7 @@ function createRegexPrefilter(
   const regex = new RegExp(source, "gm");
   return (text, bounds) => {
     bounds.count = 0;
-    for (let from = 0; from < text.length; ) {
+    for (let from = 0; from < text.length;) {
       // Extend the window to the end of a line, or to the end of the text if no newline follows.
       const end = text.indexOf(NEWLINE, from + WINDOW_CHARS) + 1 || text.length;
       const window = text.subarray(from, end);

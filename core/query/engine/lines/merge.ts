@@ -104,7 +104,7 @@ export async function* mergeRuns<T>(
 
   /** Consumes items in order, until `visit` returns false. */
   async function drain(visit: (batch: SortedBatch<T>, index: number) => boolean, bound?: bigint) {
-    for (let shouldContinue = true; shouldContinue && hasItemBefore(bound); ) {
+    for (let shouldContinue = true; shouldContinue && hasItemBefore(bound);) {
       const cursor = heap.pop()!;
       if (cursor.batch !== undefined) {
         shouldContinue = visit(cursor.batch, cursor.index++);

@@ -215,7 +215,7 @@ export class QueryMemory {
       return bytes;
     };
     let progressMs = clock.ticksMs();
-    for (let remainingMs = waitMs; remainingMs > 0 && !timeout.signal.aborted; ) {
+    for (let remainingMs = waitMs; remainingMs > 0 && !timeout.signal.aborted;) {
       const before = sumMemoryAhead();
       await clock.sleep(Math.min(remainingMs, waitMs / POLLS_PER_WAIT), timeout.signal);
       if (sumMemoryAhead() !== before) progressMs = clock.ticksMs();

@@ -69,7 +69,7 @@ export async function* readInPasses<T>(
   const earlier = maxStreams > 0 ? context.passPlans?.get(scan) : undefined;
   if (earlier !== undefined) FAST_PATHS.streamPasses.uses++;
   const passes = [...(earlier ?? [TENTATIVE])];
-  for (let position = 0; position < passes.length; ) {
+  for (let position = 0; position < passes.length;) {
     const { index, count, permits } = passes[position]!;
     const pass: StreamPass =
       passes[position] === TENTATIVE

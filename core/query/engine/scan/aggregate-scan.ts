@@ -254,7 +254,7 @@ async function dropReplicas(
     }
   };
   const streams = [...streamSpans];
-  for (let next = 0; next < streams.length; ) {
+  for (let next = 0; next < streams.length;) {
     const batch: number[] = [];
     const candidates: OrderedSpan[] = [];
     for (; next < streams.length && candidates.length < DIGEST_BATCH; next++) {

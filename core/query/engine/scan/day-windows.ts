@@ -33,7 +33,7 @@ export function* listDayWindows(
   FAST_PATHS.dayWindows.uses++;
   const roundDown = (time: bigint) => time - (((time % day) + day) % day);
   let length = MIN_FIRST_FRACTION * Number(day);
-  for (let done = 0; from < through && countFound() < limit; ) {
+  for (let done = 0; from < through && countFound() < limit;) {
     const step = BigInt(Math.ceil(length));
     const rest = through - from;
     if (direction === "forward") {

@@ -53,7 +53,7 @@ export class MemoryScanner implements Scanner {
     for (const { stream, rows } of streams.values()) {
       rows.sort((a, b) => compareBigInts(a.time, b.time));
       const blocks: InMemoryBlock[] = [];
-      for (let offset = 0; offset < rows.length; ) {
+      for (let offset = 0; offset < rows.length;) {
         const size = typeof blockRows === "number" ? blockRows : blockRows();
         blocks.push(
           withReadCallback(blockOf(rows.slice(offset, offset + size)), () => this.blocksRead++),

@@ -181,7 +181,7 @@ class ChunkLocations {
     let found = 0;
     for (const { series, first, end } of this.#missing) {
       let missingFrom = first;
-      for (let index = first; index < end; ) {
+      for (let index = first; index < end;) {
         const isWanted = overlaps(series.chunks[index]!, window);
         const count = isWanted ? this.#locateFrom(finder, series, index, end) : 0;
         if (count > 0 && missingFrom < index)

@@ -58,7 +58,7 @@ export class ChunkOwnership {
 
   async join(visitor: JoinVisitor, pause: () => Promise<void> | undefined): Promise<void> {
     const mentions = this.#mentions.sorted();
-    for (let next = mentions.next().value; next !== undefined; ) {
+    for (let next = mentions.next().value; next !== undefined;) {
       // The sort is stable, so a mention of the TSDB index comes first.
       const first = next;
       const isIndexed = first.segment === NONE;

@@ -20,7 +20,7 @@ test("RankedRuns matches a full sort as runs are inserted and removed", () => {
       Float64Array.from({ length: random.int(0, 12) }, value).sort(),
     );
     const ranked = new RankedRuns(runs);
-    for (let first = 0, end = 0; first < runs.length; ) {
+    for (let first = 0, end = 0; first < runs.length;) {
       // The window holds the runs [first, end). It grows if it is empty, and otherwise two times in
       // three.
       if (end < runs.length && (first === end || random.int(0, 3) > 0))

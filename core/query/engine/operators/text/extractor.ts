@@ -123,7 +123,7 @@ export class Extractor {
     };
     kernel.clear();
     for (const { block, rows } of pieces) {
-      for (let next = kernel.addLines(block, rows, 0); next < rows.length; ) {
+      for (let next = kernel.addLines(block, rows, 0); next < rows.length;) {
         runWindow();
         next = kernel.addLines(block, rows, next);
       }
