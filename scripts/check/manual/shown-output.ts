@@ -18,7 +18,9 @@ export function matchesShownOutput(
 ): boolean {
   const toLines = (text: string) => {
     const masked = text.replaceAll(CHANGING, "*");
-    return (options.includes("varies") ? masked.replaceAll(/\d[\d.,]*( [kMG]?i?B)?/g, "0") : masked)
+    return (
+      options.includes("varies") ? masked.replaceAll(/\d[\d.,]*( [kKMG]?i?B)?/g, "0") : masked
+    )
       .split("\n")
       .map((line) => line.trim().replaceAll(/ +/g, " "))
       .filter((line) => line !== "");

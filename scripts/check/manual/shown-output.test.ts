@@ -1,0 +1,11 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { matchesShownOutput } from "./shown-output.ts";
+
+test("a size that varies may have any unit, but its words may not change", () => {
+  for (const size of ["0 B", "1.3 KiB", "1.3 kB", "12 MiB", "2 GB"]) {
+    assert.ok(matchesShownOutput("read 80 B", `read ${size}`, ["varies"]), size);
+    assert.ok(!matchesShownOutput("read 80 B", `read ${size}`, []), size);
+    assert.ok(!matchesShownOutput("read 80 B", `wrote ${size}`, ["varies"]), size);
+  }
+});
