@@ -70,6 +70,9 @@ export interface ViewDeps {
 
 interface Reading extends RowRequest {
   readonly collector: RowCollector;
+  /** The bounds of `text`. */
+  readonly firstMs: number;
+  readonly lastMs: number;
   /** The selected rows by the address of their frame. */
   readonly rowsByFrame: Map<number, SelectedRun["rows"]> | undefined;
 }
@@ -106,19 +109,22 @@ export function requestAll(
   return { chunk, text: { minTime, maxTime, firstIndexedPart: Infinity }, expectedBytes };
 }
 
-/** Calls `visit` with each frame of a tenant that may have one of the ascending keys. */
+/**
+ * Calls `visit` with each frame of a tenant that may have one of the ascending keys, and with the
+ * position of the first such key.
+ */
 export function findFrames(
   { directory: { frames, tenants } }: Part,
   tenant: Tenant,
   keys: Float64Array,
-  visit: (frame: number) => void,
+  visit: (frame: number, position: number) => void,
 ): void {
   const { firstFrame = 0, endFrame = 0 } = tenants.get(tenant) ?? {};
   for (let frame = firstFrame, position = 0; position < keys.length;) {
     frame = lowerBound(frames.lastKeys, keys[position]!, frame, endFrame);
     if (frame === endFrame) return;
     position = lowerBound(keys, frames.firstKeys[frame]!, position, keys.length);
-    if (keys[position]! <= frames.lastKeys[frame]!) visit(frame++);
+    if (keys[position]! <= frames.lastKeys[frame]!) visit(frame++, position);
   }
 }
 
@@ -130,11 +136,9 @@ class BatchReader {
   readonly #pacer: Pacer;
   readonly #byKey = new Map<number, Reading[]>();
   readonly #selectedFrames = new Map<number, Set<number>>();
-  /** The requests for text, by key, and the union of their times and parts. */
+  /** The requests for text, ascending by key, and the union of their parts. */
   readonly #textReadings: Reading[];
   readonly #textKeys: Float64Array;
-  #firstMs = Number.POSITIVE_INFINITY;
-  #lastMs = Number.NEGATIVE_INFINITY;
   #firstPart = Number.POSITIVE_INFINITY;
   #lastPart = Number.NEGATIVE_INFINITY;
   #firstIndexedPart = 0;
@@ -144,7 +148,8 @@ class BatchReader {
     this.#pacer = pacer;
     this.readings = requests.map((request) => this.#begin(request));
     this.#textReadings = this.readings.filter(({ text }) => text !== undefined);
-    this.#textKeys = Float64Array.from(this.#textReadings, ({ chunk }) => chunk.key).sort();
+    this.#textReadings.sort((a, b) => a.chunk.key - b.chunk.key);
+    this.#textKeys = Float64Array.from(this.#textReadings, ({ chunk }) => chunk.key);
   }
 
   #begin({ chunk, text, selected, expectedBytes }: RowRequest): Reading {
@@ -154,8 +159,6 @@ class BatchReader {
       getOrInsert(this.#selectedFrames, run.part, () => new Set()).add(run.frame);
     }
     if (text !== undefined) {
-      this.#firstMs = Math.min(this.#firstMs, nsToMsCeil(text.minTime));
-      this.#lastMs = Math.max(this.#lastMs, nsToMsCeil(text.maxTime));
       this.#firstPart = Math.min(this.#firstPart, chunk.firstPart);
       this.#lastPart = Math.max(this.#lastPart, chunk.lastPart);
       this.#firstIndexedPart = Math.max(this.#firstIndexedPart, text.firstIndexedPart);
@@ -164,7 +167,9 @@ class BatchReader {
     }
     // The encoded rows also have timestamps and the names of their metadata.
     const collector = new RowCollector(256 + Math.ceil(1.25 * expectedBytes));
-    const reading = { chunk, text, expectedBytes, collector, rowsByFrame };
+    const firstMs = text ? nsToMsCeil(text.minTime) : 0;
+    const lastMs = text ? nsToMsCeil(text.maxTime) : 0;
+    const reading = { chunk, text, expectedBytes, collector, rowsByFrame, firstMs, lastMs };
     getOrInsert(this.#byKey, chunk.key, () => []).push(reading);
     return reading;
   }
@@ -229,16 +234,27 @@ class BatchReader {
 
   /** Returns the frames to read, ascending. */
   #listFrames(part: Part): number[] {
-    const { number, directory, lostFrames } = part;
+    const { number, lostFrames } = part;
     const { tenant } = this.#view;
     const wanted = this.#selectedFrames.get(number) ?? new Set<number>();
     if (this.#mayHaveText(part)) {
-      const { firstMs, lastMs } = directory.frames;
-      findFrames(part, tenant, this.#textKeys, (frame) => {
-        if (lastMs[frame]! >= this.#firstMs && firstMs[frame]! <= this.#lastMs) wanted.add(frame);
+      findFrames(part, tenant, this.#textKeys, (frame, position) => {
+        if (this.#isTextWanted(part, frame, position)) wanted.add(frame);
       });
     }
     return [...wanted].filter((frame) => !lostFrames.has(frame)).sort((a, b) => a - b);
+  }
+
+  /** Each request counts by its own range, or one wide request would make all of them wide. */
+  #isTextWanted(part: Part, frame: number, position: number): boolean {
+    const { frames } = part.directory;
+    const isIndexed = this.#view.indexed.has(part);
+    for (; this.#textKeys[position]! <= frames.lastKeys[frame]!; position++) {
+      const { text, firstMs, lastMs } = this.#textReadings[position]!;
+      const overlaps = frames.lastMs[frame]! >= firstMs && frames.firstMs[frame]! <= lastMs;
+      if (overlaps && (!isIndexed || countsAsText(text!, part, frame))) return true;
+    }
+    return false;
   }
 
   #readFrame(part: Part, frame: number, plain: Uint8Array): void {
