@@ -28,9 +28,18 @@ export interface CopySummary extends Digest {
   readonly rank: number;
   /** The rows of the chunks in range, or -1 if the copy has no digest and so equals no other. */
   readonly rows: number;
+  /** The digest of the lines that the copy has just got, which others may get a moment later. */
+  readonly latest?: Digest | undefined;
 }
 
-const NUMBERS_PER_SUMMARY = 5;
+/** Whether a copy has exactly the lines of another, and those of its latest append. */
+export function isOneAppendAhead({ a, b, rows, latest }: CopySummary, other: CopySummary): boolean {
+  if (latest === undefined || rows < 0 || other.rows < 0) return false;
+  return ((other.a + latest.a) | 0) === a && ((other.b + latest.b) | 0) === b;
+}
+
+const NO_LINES: Digest = { a: 0, b: 0 };
+const NUMBERS_PER_SUMMARY = 7;
 export const SUMMARY_BYTES = NUMBERS_PER_SUMMARY * Int32Array.BYTES_PER_ELEMENT;
 
 /** One ingester's summaries, by position. A query may have 100,000, so they are no objects. */
@@ -56,25 +65,27 @@ export class CopySummaries {
     return longer;
   }
 
-  set(position: number, { token, rank, rows, a, b }: CopySummary): void {
+  set(position: number, { token, rank, rows, a, b, latest = NO_LINES }: CopySummary): void {
     let offset = NUMBERS_PER_SUMMARY * position;
     this.#numbers[offset++] = token;
     this.#numbers[offset++] = rank;
     this.#numbers[offset++] = rows;
     this.#numbers[offset++] = a;
-    this.#numbers[offset] = b;
+    this.#numbers[offset++] = b;
+    this.#numbers[offset++] = latest.a;
+    this.#numbers[offset] = latest.b;
   }
 
   at(position: number): CopySummary {
+    const numbers = this.#numbers;
     const offset = NUMBERS_PER_SUMMARY * position;
-    const a = this.#numbers[offset + 3]!;
-    const b = this.#numbers[offset + 4]!;
     return {
       token: this.token(position),
       rank: this.rank(position),
       rows: this.rows(position),
-      a,
-      b,
+      a: numbers[offset + 3]!,
+      b: numbers[offset + 4]!,
+      latest: { a: numbers[offset + 5]!, b: numbers[offset + 6]! },
     };
   }
 

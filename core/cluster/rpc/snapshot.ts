@@ -136,6 +136,8 @@ export interface StreamDescription {
   readonly position: number;
   readonly labels: string;
   readonly hash: bigint | undefined;
+  /** The earliest time among the lines of the latest append in the stream's summary. */
+  readonly latestFirstMs: number;
   readonly chunks: readonly ChunkDescription[];
 }
 
@@ -145,8 +147,8 @@ const NUMBERS_PER_CHUNK = 8;
 export function encodeStreams(streams: readonly StreamDescription[]): MessageInit<typeof STREAMS> {
   const numbers: number[] = [];
   const allDigests: Uint8Array[] = [];
-  for (const { position, chunks } of streams) {
-    numbers.push(position, chunks.length);
+  for (const { position, latestFirstMs, chunks } of streams) {
+    numbers.push(position, latestFirstMs, chunks.length);
     for (const { minMs, maxMs, lineBytes, version, storedAs = NOT_STORED, digests } of chunks) {
       const { fromMs, throughMs, checksum } = storedAs;
       numbers.push(minMs, maxMs, lineBytes, version.a, version.b, fromMs, throughMs, checksum);
@@ -168,6 +170,7 @@ export function decodeStreams(encoded: MessageOf<typeof STREAMS>): StreamDescrip
   let chunkCount = 0;
   return encoded.labels.split("\n").map((labels, index) => {
     const position = numbers[offset++]!;
+    const latestFirstMs = numbers[offset++]!;
     const end = offset + 1 + NUMBERS_PER_CHUNK * numbers[offset++]!;
     if (!(end <= numbers.length)) throw new Corrupt("a list of streams is cut short");
     const chunks: ChunkDescription[] = [];
@@ -185,7 +188,7 @@ export function decodeStreams(encoded: MessageOf<typeof STREAMS>): StreamDescrip
         digests: encoded.digests[chunkCount++],
       });
     }
-    return { position, labels, hash: hashes[index], chunks };
+    return { position, labels, hash: hashes[index], latestFirstMs, chunks };
   });
 }
 

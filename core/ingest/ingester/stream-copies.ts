@@ -32,10 +32,12 @@ export interface ListingOptions {
  * different chunks have cells of different widths, but none that wide.
  */
 const ALIGNMENT_MS = 1 << 16;
+/** An append of at most this age may still be on its way to the other replicas. */
+const IN_FLIGHT_MS = 10_000;
 const STREAMS_PER_STEP = 256;
 const SAMPLED_STREAMS = 512;
 /** The memory of a copy, of a chunk's snapshot besides its span, and of a stream in or out of range. */
-const COPY_BYTES = SUMMARY_BYTES + 30;
+const COPY_BYTES = SUMMARY_BYTES + 38;
 const SNAPSHOT_BYTES = 150;
 const SELECTED_BYTES = 8;
 /** The further memory of an owned copy, with its outline. */
@@ -69,6 +71,8 @@ export async function listCopies(
 export class StreamCopies {
   readonly streams: Stream[] = [];
   summaries: CopySummaries;
+  /** The earliest time among the lines of each summary's latest append. */
+  readonly latestFirstMs: number[] = [];
   /** The positions of the copies that this ingester owns, and of those among them with a stored chunk. */
   readonly owned: number[] = [];
   readonly partlyStored = new Set<number>();
@@ -134,7 +138,11 @@ export class StreamCopies {
       }
       const rank = ownership?.locate(tenant, stream).rank ?? 0;
       const token = getStreamToken(tenant, stream);
-      this.summaries.set(position, { token, rank, a, b, rows: hasDigests ? rows : -1 });
+      const { digests, lastUpdatedMs } = chunks.at(-1)!;
+      const isInFlight = digests !== undefined && this.#listedMs - lastUpdatedMs <= IN_FLIGHT_MS;
+      const latest = isInFlight ? { a: digests.latestA, b: digests.latestB } : undefined;
+      this.latestFirstMs.push(digests?.latestFirstMs ?? 0);
+      this.summaries.set(position, { token, rank, a, b, rows: hasDigests ? rows : -1, latest });
       this.streams.push(stream);
       this.#contents.push(undefined);
       if (rank === 0) this.owned.push(position);

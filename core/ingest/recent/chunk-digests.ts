@@ -17,6 +17,10 @@ export class ChunkDigests implements Digest {
   /** The digest of all entries. */
   a = 0;
   b = 0;
+  /** The digest and the earliest time of the rows that were added last. */
+  latestA = 0;
+  latestB = 0;
+  latestFirstMs = 0;
   #rows = 0;
   #widthMs = 1;
   #firstCell = 0;
@@ -31,10 +35,17 @@ export class ChunkDigests implements Digest {
     const hashes = hashRows(batch, first, end);
     const { lanes } = getViews(batch);
     this.#rows += sign * (end - first);
+    const { a, b } = this;
+    let firstMs = Number.POSITIVE_INFINITY;
     for (let row = first, position = 0; row < end; row++, position += 2) {
       const timeMs = toMsCeil(lanes[2 * row]!, lanes[2 * row + 1]! | 0);
       this.#add(timeMs, sign * hashes[position]!, sign * hashes[position + 1]!);
+      firstMs = Math.min(firstMs, timeMs);
     }
+    if (sign < 0) return;
+    this.latestA = (this.a - a) | 0;
+    this.latestB = (this.b - b) | 0;
+    this.latestFirstMs = firstMs;
   }
 
   #add(timeMs: number, a: number, b: number): void {
@@ -69,7 +80,7 @@ export class ChunkDigests implements Digest {
   }
 
   get memoryBytes(): number {
-    return 150 + 24 * this.#cellCount;
+    return 180 + 24 * this.#cellCount;
   }
 
   /** Extends the cells to a millisecond, and returns the position of its cell. */

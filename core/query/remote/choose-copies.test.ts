@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";
-import { CopySummaries, SUMMARY_BYTES } from "../../model/digests.ts";
+import { CopySummaries, type Digest, SUMMARY_BYTES } from "../../model/digests.ts";
 import { Random } from "../../sim/random.ts";
 import { type Copy, chooseCopies, confirmCopies } from "./choose-copies.ts";
 
@@ -9,13 +9,19 @@ const REPLICATION = { replicationFactor: 3, zoneAware: false };
 const toMember = (id: string) => ({ id, address: id, zone: "" });
 
 /** Each member's copy of one stream is given by its number of rows, in the order of their ranks. */
-function choose(rowsByMember: Record<string, number>, gaps: readonly string[] = []): string {
+function choose(
+  rowsByMember: Record<string, number>,
+  gaps: readonly string[] = [],
+  latest?: Digest,
+): string {
   const listings = Object.entries(rowsByMember).map(([id, rows], rank) => ({
     member: toMember(id),
-    summaries: [{ token: 1, rank, rows, a: rows, b: 0 }],
+    summaries: [{ token: 1, rank, rows, a: rows, b: 0, latest }],
   }));
   const [group] = chooseCopies(listings.toReversed(), gaps.map(toMember), REPLICATION);
-  return group!.map((copy) => copy.listing.member.id + (copy.replacesFirst ? "!" : "")).join();
+  return group!
+    .map((copy) => copy.listing.member.id + (copy.replacesFirst ? "!" : copy.isAhead ? "+" : ""))
+    .join();
 }
 
 test("the owner alone is read if the others confirm it, or only one has less", () => {
@@ -37,6 +43,19 @@ test("a larger copy is always read, and replaces only an owner that acknowledged
   assert.equal(choose({ a: 4, b: 3, c: 5 }), "a,c");
 });
 
+test("a copy that differs by a push in flight is read only if that may have been acknowledged", () => {
+  const chooseInFlight = (rows: Record<string, number>, gaps: string[] = []) =>
+    choose(rows, gaps, { a: 1, b: 0 });
+  assert.equal(chooseInFlight({ a: 5, b: 4, c: 4 }), "a");
+  assert.equal(chooseInFlight({ a: 5, b: 4 }, ["c"]), "a");
+  assert.equal(chooseInFlight({ a: 4, b: 5, c: 4 }), "a");
+  assert.equal(chooseInFlight({ a: 4, b: 5, c: 5 }), "a,b+");
+  assert.equal(chooseInFlight({ a: 4, b: 5 }, ["c"]), "a,b+");
+  // Here b may have acknowledged a line together with a, which c then lacks.
+  assert.equal(chooseInFlight({ a: 4, b: 3, c: 9 }), "a,c");
+  assert.equal(chooseInFlight({ a: 4, b: 5, c: 2 }), "a,c");
+});
+
 test("copies without a digest are all read", () => {
   assert.equal(choose({ a: -1, b: -1, c: -1 }), "a,b,c");
 });
@@ -51,7 +70,8 @@ test("packed summaries lead to the same copies as objects", () => {
       summaries: tokens.flatMap((token, stream) => {
         const rank = random.chance(0.1) ? random.int(0, 3) : (member + stream) % 3;
         const rows = random.chance(0.2) ? random.int(-1, 8) : 5;
-        return random.chance(0.1) ? [] : { token, rank, rows, a: stream, b: rows };
+        const latest = random.chance(0.5) ? { a: 0, b: 1 } : undefined;
+        return random.chance(0.1) ? [] : { token, rank, rows, a: stream, b: rows, latest };
       }),
     }));
     const packed = plain.map(({ member, summaries: objects }) => {
@@ -61,7 +81,11 @@ test("packed summaries lead to the same copies as objects", () => {
     });
     const gaps = random.chance(0.3) ? [toMember("d")] : [];
     const print = (group: readonly Copy<{ member: { id: string } }>[]) =>
-      group.map((copy) => `${copy.listing.member.id}${copy.position}${copy.replacesFirst}`).join();
+      group
+        .map(
+          (copy) => `${copy.listing.member.id}${copy.position}${copy.replacesFirst}${copy.isAhead}`,
+        )
+        .join();
     const { confirmed, others } = confirmCopies(packed, gaps, REPLICATION);
     const owned = [...confirmed].flatMap(([listing, positions]) =>
       positions.map((position) => [{ listing, position }]),

@@ -5,7 +5,7 @@
 
 import type { Replication } from "../../cluster/ring/roster.ts";
 import { isMinority } from "../../cluster/ring/roster.ts";
-import type { CopySummaries, CopySummary } from "../../model/digests.ts";
+import { type CopySummaries, type CopySummary, isOneAppendAhead } from "../../model/digests.ts";
 import { FAST_PATHS } from "../../model/fast-paths.ts";
 import type { RingIdentity } from "../../ports/ring.ts";
 
@@ -20,11 +20,13 @@ export interface Copy<Listing> {
   readonly position: number;
   /** Set on a group's second copy if the first need not be read where the two differ. */
   replacesFirst?: boolean | undefined;
+  /** Set if the copy has the lines of the group's first, and those of its own latest append. */
+  isAhead?: boolean | undefined;
 }
 
 interface DistinctCopy<Listing> extends Copy<Listing> {
   readonly summary: CopySummary;
-  /** The other members that have the same lines. */
+  /** The other members that have the same lines, or all but those of the latest append. */
   equalMembers?: RingIdentity[];
 }
 
@@ -56,11 +58,14 @@ export function confirmCopies<Listing extends PackedSummaries>(
   });
   const others: Copy<Listing>[][] = [];
   for (const group of chooseAmongMany(disputed, gaps, replication)) {
-    const copies = group.map(({ listing: { listing, positions }, position, replacesFirst }) => ({
-      listing,
-      position: positions[position]!,
-      replacesFirst,
-    }));
+    const copies = group.map(
+      ({ listing: { listing, positions }, position, replacesFirst, isAhead }) => ({
+        listing,
+        position: positions[position]!,
+        replacesFirst,
+        isAhead,
+      }),
+    );
     const { listing, position } = copies[0]!;
     if (copies.length > 1 || listing.summaries.rank(position) > 0) others.push(copies);
     else confirmed.get(listing)!.push(position);
@@ -197,6 +202,10 @@ class OwnerTable {
  * Copies that differ from the first and are no larger have usually missed a push. They are left out
  * if their members and the gaps are too few to have acknowledged a line among themselves. By the
  * same rule, a first copy that no other member confirms yields to a larger one.
+ *
+ * The members list their copies at different moments, so many differ only by a push in flight. One
+ * that is behind by that push adds nothing. One that is ahead by it is treated like a smaller copy,
+ * because a push that too few members have was not acknowledged when the query began.
  */
 export function chooseCopies<Listing extends MemberSummaries>(
   listings: readonly Listing[],
@@ -221,13 +230,21 @@ export function chooseCopies<Listing extends MemberSummaries>(
     const first = group[0]!;
     const { rows } = first.summary;
     const ignored = [...gaps];
-    const chosen = group.filter(({ listing, summary, equalMembers = [] }, index) => {
-      if (index === 0 || summary.rows < 0 || summary.rows > rows) return true;
+    const chosen = group.filter((copy, index) => {
+      const { listing, summary, equalMembers = [] } = copy;
+      if (index === 0) return true;
+      if (isOneAppendAhead(first.summary, summary)) {
+        (first.equalMembers ??= []).push(listing.member, ...equalMembers);
+        return false;
+      }
+      copy.isAhead = isOneAppendAhead(summary, first.summary);
+      if (summary.rows < 0 || (summary.rows > rows && !copy.isAhead)) return true;
       if (!isMinority([...ignored, listing.member, ...equalMembers], replication)) return true;
       ignored.push(listing.member, ...equalMembers);
       return false;
     });
-    if (chosen.length === 2 && first.equalMembers === undefined && chosen[1]!.summary.rows > rows)
+    if (chosen.length !== 2 || chosen[1]!.isAhead) return chosen;
+    if (first.equalMembers === undefined && chosen[1]!.summary.rows > rows)
       chosen[1]!.replacesFirst = isMinority([...ignored, first.listing.member], replication);
     return chosen;
   });

@@ -17,10 +17,17 @@ export interface MemberListing extends Listing {
   readonly member: RingIdentity;
 }
 
+interface Opening {
+  readonly snapshot: Snapshot;
+  readonly opened: Promise<unknown>;
+}
+
 /** How long an ingester is awaited after a quorum has responded. */
 const OWNER_WAIT_MS = 300;
 /** The same for each of many streams. A stand-in would take far longer to read them without an index. */
 const OWNER_WAIT_MS_PER_STREAM = 0.25;
+/** The further wait for one that is at work. It may itself wait two seconds for its newest index. */
+const WORKING_OWNER_WAIT_MS = 4000;
 /** One that took longer is awaited only briefly for a while, so that it delays few small queries. */
 const SLOW_OWNER_WAIT_MS = 10;
 const SLOW_FOR_MS = 5000;
@@ -39,7 +46,7 @@ export class SnapshotOpener {
     deps: SnapshotDeps,
   ): Promise<MemberListing[]> {
     const listings = new Map<string, MemberListing>();
-    const opening = new Map<string, { snapshot: Snapshot; opened: Promise<unknown> }>();
+    const opening = new Map<string, Opening>();
     let busy: IngesterBusy | undefined;
     await quorum.call((peer, options, member) => {
       const { id } = member!;
@@ -73,7 +80,7 @@ export class SnapshotOpener {
       );
       const waitMs = Math.max(OWNER_WAIT_MS, OWNER_WAIT_MS_PER_STREAM * streams);
       await Promise.all(
-        Array.from(opening, ([id, { opened }]) => this.#await(id, opened, waitMs, deps)),
+        Array.from(opening, ([id, pending]) => this.#await(id, pending, waitMs, deps)),
       );
     }
     if (busy !== undefined) throw busy;
@@ -85,14 +92,16 @@ export class SnapshotOpener {
 
   async #await(
     id: string,
-    opened: Promise<unknown>,
+    { snapshot, opened }: Opening,
     waitMs: number,
     { clock, lease }: SnapshotDeps,
   ) {
     const isSlow = clock.ticksMs() < (this.#slowUntilMs.get(id) ?? Number.NEGATIVE_INFINITY);
     const ms = isSlow && waitMs === OWNER_WAIT_MS ? SLOW_OWNER_WAIT_MS : waitMs;
-    const timeout = { clock, ms, signal: lease };
-    const hasEnded = await waitAtMost(timeout, Promise.allSettled([opened]));
+    const wait = (ms: number) =>
+      waitAtMost({ clock, ms, signal: lease }, Promise.allSettled([opened]));
+    const hasEnded =
+      (await wait(ms)) ?? (snapshot.isAlive && !isSlow && (await wait(WORKING_OWNER_WAIT_MS)));
     if (hasEnded || isSlow || lease.aborted) return;
     for (const [other, untilMs] of this.#slowUntilMs)
       if (untilMs < clock.ticksMs()) this.#slowUntilMs.delete(other);

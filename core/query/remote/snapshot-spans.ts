@@ -84,14 +84,16 @@ export function toOwnedCopies(
 }
 
 function toCopy(
-  { listing, position, replacesFirst }: Copy<Listing>,
-  { labels, hash, chunks }: StreamDescription,
+  { listing, position, replacesFirst, isAhead }: Copy<Listing>,
+  { labels, hash, latestFirstMs, chunks }: StreamDescription,
   defersLabels: boolean,
   { streamCache }: SpanOptions,
 ): DescribedCopy {
   const isDeferred = defersLabels && hash !== undefined;
   const stream = isDeferred ? new DeferredStream(labels, hash) : streamCache.fromText(labels);
-  return { listing, position, replacesFirst, stream, chunks, intervals: undefined };
+  // The cell of a quiet stream may span an hour, and a replica has no index for it.
+  const intervals = isAhead ? [{ fromMs: latestFirstMs, endMs: Infinity }] : undefined;
+  return { listing, position, replacesFirst, isAhead, stream, chunks, intervals };
 }
 
 function filterWanted(copies: DescribedCopy[], { wants }: Select): DescribedCopy[] {
@@ -103,6 +105,7 @@ function isOwned({ listing, position }: Copy<Listing>): boolean {
 }
 
 function narrowToDifferences(first: DescribedCopy, other: DescribedCopy, range: Interval): void {
+  if (other.isAhead) return;
   // Different streams may share a token.
   if (first.stream.fingerprint !== other.stream.fingerprint) return;
   if ([...first.chunks, ...other.chunks].some(({ digests }) => !digests?.length)) return;
@@ -137,7 +140,7 @@ export function listChunkSpans(
 const WHOLE: readonly Interval[] = [{ fromMs: -Infinity, endMs: Infinity }];
 
 function createChunkSpan(
-  { listing: { snapshot, summaries }, position, chunks }: DescribedCopy,
+  { listing: { snapshot, summaries }, position, chunks, isAhead }: DescribedCopy,
   { index, interval }: { index: number; interval: Interval },
   pushdown: RemoteSpan["pushdown"],
 ): RemoteSpan | undefined {
@@ -146,6 +149,8 @@ function createChunkSpan(
   if (window === undefined) return undefined;
   const { minTime, maxTime, lineBytes } = window;
   const digests = async (): Promise<Digests | undefined> => {
+    // Its interval begins inside a cell.
+    if (isAhead) return undefined;
     const encoded = chunk.digests ?? (await snapshot.describe(position)).chunks[index]!.digests!;
     return encoded.length === 0 ? undefined : sliceDigests(decodeDigests(encoded), interval);
   };

@@ -112,6 +112,8 @@ const WHOLE_RANGE = { minTime: 0n, maxTime: 0n };
 export class Snapshot implements RemoteReader {
   /** Set if this ingester is read in place of an owner that has not responded. */
   standsIn = false;
+  /** Whether any message has arrived, even a keepalive. */
+  isAlive = false;
   readonly #requests = new AsyncQueue<Request>();
   readonly #responses: AsyncGenerator<SnapshotResponse>;
   readonly #mutex = new Semaphore(1);
@@ -163,6 +165,7 @@ export class Snapshot implements RemoteReader {
     this.#send({ opening, page });
     try {
       await this.#receive(Infinity, (response) => {
+        this.isAlive = true;
         if (response.tooManyStreams > 0) throw new TooManyStreams(response.tooManyStreams);
         keep(encodedSummaries, response.summaries);
         keep(encodedOutlines, response.outlines);

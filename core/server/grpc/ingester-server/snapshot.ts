@@ -80,6 +80,8 @@ const WINDOWS_PER_STREAM = 32;
 const CHUNK_OVERHEAD_BYTES = 64;
 /** The first page has this multiple of the lines that the owned streams are expected to contribute. */
 const SHARE_MARGIN = 1.25;
+/** A slower listing sends a keepalive, before the querier would turn to the other replicas. */
+const LISTING_NOTICE_MS = 100;
 const NO_DIGESTS = new Uint8Array(0);
 
 export async function* serveSnapshot(
@@ -118,11 +120,12 @@ export async function* serveSnapshot(
       memory,
     };
     const pacer = new Pacer(deps.clock, signal);
-    const listing = listCopies(deps.ingester, select, pacer, { admit });
-    const copies = await listing.catch((error) => {
+    const listing = listCopies(deps.ingester, select, pacer, { admit }).catch((error) => {
       const isBusy = error instanceof MemoryExhausted && deps.admission.hasSeveralOpen;
       throw isBusy ? new Unavailable(SNAPSHOTS_BUSY) : error;
     });
+    if (!(await waitAtMost({ clock: deps.clock, ms: LISTING_NOTICE_MS }, listing))) yield {};
+    const copies = await listing;
     const log = opening.log.length > 0 ? decodeMessage<LogExpr>(opening.log) : parsed;
     const snapshot = new Snapshot(copies, { select, opening, log, isUnlisted }, deps);
     const { page } = first!;
@@ -301,7 +304,8 @@ class Snapshot {
         digests: withDigests ? (digests ? encodeDigests(digests) : NO_DIGESTS) : undefined,
       }));
       const labels = stream.labelText;
-      streams.push({ position, labels, hash: hashLabels(stream), chunks });
+      const latestFirstMs = this.#copies.latestFirstMs[position]!;
+      streams.push({ position, labels, hash: hashLabels(stream), latestFirstMs, chunks });
       bytes += labels.length;
       for (const { digests } of chunks) bytes += CHUNK_OVERHEAD_BYTES + (digests?.length ?? 0);
     }
