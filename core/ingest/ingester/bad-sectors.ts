@@ -1,5 +1,5 @@
 /**
- * Tells a part on bad sectors from a disk that fails for a while. A read that fails with an I/O error
+ * Tells a file on bad sectors from a disk that fails for a while. A read that fails with an I/O error
  * is repeated for a minute. If it never succeeds although the disk keeps syncing writes, the file counts
  * as damaged, and its failing reads throw Corrupt from then on.
  */
@@ -8,7 +8,6 @@ import { Corrupt } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
-import { PARTS_FOLDER } from "../../storage/wal/layout.ts";
 import { writeSyncedFile } from "../../storage/wal/small-files.ts";
 import { INDEX_SUFFIX } from "../recent/part-keeper.ts";
 
@@ -40,7 +39,7 @@ export function detectBadSectors(disk: WalDisk, deps: BadSectorDeps): WalDisk {
   };
   const guard = <T>(path: string, read: () => Promise<T>, waits = mustWait()): Promise<T> =>
     read().catch(async (error) => {
-      if (!path.startsWith(`${PARTS_FOLDER}/`) || !isMediumError(error)) throw error;
+      if (!isMediumError(error)) throw error;
       // An index is not worth the wait, because it can be built again.
       if (damaged.has(path) || path.endsWith(INDEX_SUFFIX))
         throw new Corrupt("the disk cannot read it", { cause: error });

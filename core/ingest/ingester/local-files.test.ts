@@ -180,6 +180,37 @@ for (const [discovery, discover] of Object.entries(DISCOVERIES)) {
   });
 }
 
+const UNREADABLE_FILES: Record<string, ((entry: Entry) => boolean) | undefined> = {
+  "00000003": ({ round }) => round === LOG_ROUND,
+  "00000003.acked": undefined,
+  "checkpoint.000002/00000000": undefined,
+};
+
+for (const [path, mayBeLost] of Object.entries(UNREADABLE_FILES)) {
+  test(`a start gives up ${path} if it stays unreadable, and keeps all other lines`, async () => {
+    const testbed = await fill();
+    const started = testbed.restart("process", [{ op: "read", path }]);
+    started.catch(() => {});
+    await testbed.wait(70);
+    await started;
+    await assertLines(testbed, mayBeLost);
+    await testbed.restart();
+    await assertLines(testbed, mayBeLost);
+  });
+}
+
+test("a start loses nothing of a segment that it can read at a later attempt", async () => {
+  const testbed = await fill();
+  const started = testbed.restart("process", [{ op: "read", path: "00000003" }]);
+  started.catch(() => {});
+  await testbed.wait(30);
+  testbed.disk.faults.clear();
+  await testbed.wait(10);
+  await started;
+  await assertLines(testbed);
+  assert.equal(testbed.lifecycle.losses!.current, undefined);
+});
+
 test("a part is not given up while the disk takes no writes, or for another error", async () => {
   const read = { op: "read", path: "parts/*" };
   for (const faults of [[read, { op: "sync" }], [{ ...read, error: "EACCES" }]]) {

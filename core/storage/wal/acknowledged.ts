@@ -6,6 +6,7 @@
  * failure they still give a lower bound. Failures are ignored for the same reason.
  */
 
+import { Corrupt } from "../../model/errors.ts";
 import type { WalDisk, WalFile } from "../../ports/wal-disk.ts";
 import { segmentName } from "./layout.ts";
 
@@ -52,14 +53,17 @@ export class AcknowledgedFile {
   }
 }
 
-/** Returns undefined if the segment's writer has left no valid entry. */
+/** Returns undefined if the segment's writer has left no valid entry, or the file is on bad sectors. */
 export async function readAcknowledged(
   disk: WalDisk,
   index: number,
 ): Promise<Acknowledged | undefined> {
   const size = await disk.size(acknowledgedName(index));
   if (size === 0) return undefined;
-  const file = await disk.read(acknowledgedName(index), 0, size);
+  const file = await disk.read(acknowledgedName(index), 0, size).catch((error) => {
+    if (error instanceof Corrupt) return new Uint8Array();
+    throw error;
+  });
   const view = new DataView(file.buffer, file.byteOffset, file.length);
   for (let entry = Math.floor(file.length / ENTRY_BYTES) - 1; entry >= 0; entry--) {
     const bytes = view.getUint32(entry * ENTRY_BYTES);

@@ -13,7 +13,7 @@ import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { snappyEncodeBlock } from "../../lib/compress/snappy.ts";
-import { Unavailable } from "../../model/errors.ts";
+import { Corrupt, Unavailable } from "../../model/errors.ts";
 import { SimDisk } from "../../sim/disk.ts";
 import { Random } from "../../sim/random.ts";
 import { writeCheckpoint } from "./checkpoint.ts";
@@ -331,4 +331,24 @@ test("a truncated recorded WAL replays all records before the cut", async () => 
     );
     assert.equal(report.corrupt, 0, `${size} bytes`);
   }
+});
+
+test("a page that the disk cannot read costs only the records that touch it", async () => {
+  const disk = new SimDisk();
+  const out = new ByteWriter();
+  // Each record takes a little more than half a page.
+  const tenants = Array.from({ length: 8 }, (_, index) => `${index}`.padEnd(17_000, "x"));
+  let end = 0;
+  for (const tenant of tenants) end = frameRecord(out, end, encodeRecord(tenant));
+  await put(disk, "00000000", out.view());
+  const read = disk.read.bind(disk);
+  disk.read = (path, offset, size) =>
+    offset < 2 * PAGE_SIZE && offset + size > PAGE_SIZE
+      ? Promise.reject(new Corrupt("the disk cannot read it"))
+      : read(path, offset, size);
+  let found = "";
+  const { damage } = await replay(disk, (record) => void (found += getTenant(record)[0]));
+  assert.equal(found, "04567");
+  const what = "the disk cannot read it";
+  assert.deepEqual(damage[0], { kind: "corrupt", segment: "00000000", offset: PAGE_SIZE, what });
 });

@@ -1,7 +1,7 @@
 /**
  * Replays a WAL: the latest checkpoint, then the segments after it. Readable records go to the
  * visitor in log order, and damage is reported with its location. Damage never ends a replay, but a
- * disk error does.
+ * disk error does, unless the disk reports it as Corrupt.
  */
 import { snappyDecodeBlock } from "../../lib/compress/snappy.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -12,6 +12,7 @@ import type { DiskIdentity } from "./identity-file.ts";
 import {
   checkpointName,
   MAX_RECORD_SIZE,
+  PAGE_SIZE,
   parseSegmentNames,
   SNAPPY_FLAG,
   segmentName,
@@ -195,10 +196,6 @@ class Replay {
     const corruptBefore = this.#counts.corrupt;
     const size = this.#sizes.get(path) ?? 0;
     const { signal, onProgress } = this.#options;
-    const source = {
-      size,
-      read: (offset: number, count: number) => this.#disk.read(path, offset, count),
-    };
     const visitor = {
       record: (raw: RawRecord) => this.#visitRecord(raw, path),
       damage: (damage: Omit<Damage, "segment">) => {
@@ -208,7 +205,9 @@ class Replay {
       },
       progress: (done: number) => onProgress?.(this.#bytesRead + done, this.#totalBytes),
     };
-    await readSegment(source, visitor, signal);
+    const read = (offset: number, count: number) =>
+      readAroundDamage(this.#disk, path, { offset, count }, visitor.damage);
+    await readSegment({ size, read }, visitor, signal);
     const isShort = this.#records - recordsBefore < (acknowledged?.records ?? 0);
     if (isShort && this.#counts.corrupt === corruptBefore) this.reportMissing(path);
     this.#bytesRead += size;
@@ -246,6 +245,29 @@ class Replay {
     this.#counts[damage.kind]++;
     if (this.#damage.length < MAX_REPORTED_DAMAGE) this.#damage.push(damage);
     this.#options.onDamage?.(damage);
+  }
+}
+
+/** Reads whole pages. One that is on bad sectors is reported, and returned with invalid content. */
+async function readAroundDamage(
+  disk: WalDisk,
+  path: string,
+  { offset, count }: { offset: number; count: number },
+  report: (damage: Omit<Damage, "segment">) => void,
+): Promise<Uint8Array> {
+  try {
+    return await disk.read(path, offset, count);
+  } catch (error) {
+    if (!(error instanceof Corrupt)) throw error;
+    // Zeros would be taken for padding, and the fragments on both sides would be joined.
+    const bytes = new Uint8Array(count).fill(0xff);
+    if (count <= PAGE_SIZE) report({ kind: "corrupt", offset, what: error.message });
+    else
+      for (let start = 0; start < count; start += PAGE_SIZE) {
+        const page = { offset: offset + start, count: Math.min(PAGE_SIZE, count - start) };
+        bytes.set(await readAroundDamage(disk, path, page, report), start);
+      }
+    return bytes;
   }
 }
 
