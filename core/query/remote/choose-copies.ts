@@ -114,11 +114,11 @@ function countComparedCopies(groups: readonly (readonly Copy<MemberSummaries>[])
   return count;
 }
 
-/** Whether some stream has a copy in these lists, but not its owner's. */
-export function lacksOwners(lists: readonly CopySummaries[]): boolean {
+/** Whether these lists have the owner's copy of every stream, and all other copies equal it. */
+export function areAllConfirmed(lists: readonly CopySummaries[]): boolean {
   const ownedCount = lists.reduce((sum, list) => sum + list.countOwned(), 0);
   // This spares long lists the table.
-  return lists.some(({ length }) => length > ownedCount) || new OwnerTable(lists).lacksOwners;
+  return lists.every(({ length }) => length <= ownedCount) && !new OwnerTable(lists).hasDisputes;
 }
 
 /** The numbers of a slot. `list` is the index of the owner's list plus one, or 0 if the slot is free. */
@@ -127,7 +127,7 @@ const SLOT_SIZE = 4;
 
 /** The first copy of rank 0 for each token, in a hash table with open addressing. */
 class OwnerTable {
-  lacksOwners = false;
+  hasDisputes = false;
   readonly #lists: readonly CopySummaries[];
   readonly #slots: Int32Array;
   /** For each list, the slot of each copy's token. */
@@ -172,14 +172,16 @@ class OwnerTable {
       slotsOfCopies[position] = slot;
       const owner = slots[slot + SLOT.list]! - 1;
       if (owner >= 0) {
-        if (!list.hasEqualDigest(position, this.#lists[owner]!, slots[slot + SLOT.position]!))
-          slots[slot + SLOT.isDisputed] = 1;
+        if (list.hasEqualDigest(position, this.#lists[owner]!, slots[slot + SLOT.position]!))
+          continue;
+        slots[slot + SLOT.isDisputed] = 1;
+        this.hasDisputes = true;
       } else if (areOwned) {
         slots[slot + SLOT.token] = list.token(position);
         slots[slot + SLOT.list] = index + 1;
         slots[slot + SLOT.position] = position;
       } else {
-        this.lacksOwners = true;
+        this.hasDisputes = true;
       }
     }
   }

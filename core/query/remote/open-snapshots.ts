@@ -1,6 +1,7 @@
 /**
  * Opens a scan's snapshots on all ingesters. A quorum suffices, but the others are awaited briefly
- * if they own selected streams, because only the owner has indexed them.
+ * if they own selected streams, because only the owner has indexed them. They are also awaited if
+ * copies differ, since a further copy usually shows that the owner's suffices.
  */
 
 import type { Quorum } from "../../cluster/rpc/quorum.ts";
@@ -9,7 +10,7 @@ import { isUnimplemented } from "../../cluster/rpc/status.ts";
 import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";
 import type { RingIdentity } from "../../ports/ring.ts";
-import { lacksOwners } from "./choose-copies.ts";
+import { areAllConfirmed } from "./choose-copies.ts";
 import type { Listing, SnapshotDeps } from "./snapshot.ts";
 import { Snapshot } from "./snapshot.ts";
 
@@ -73,7 +74,7 @@ export class SnapshotOpener {
     });
     if (
       opening.size > 0 &&
-      lacksOwners(Array.from(listings.values(), ({ summaries }) => summaries))
+      !areAllConfirmed(Array.from(listings.values(), ({ summaries }) => summaries))
     ) {
       const streams = Math.max(
         ...Array.from(listings.values(), ({ summaries }) => summaries.length),

@@ -1,9 +1,10 @@
-/** Tests queries that begin while a push has reached only some of the replicas. */
+/** Tests queries that begin while the replicas differ in their newest lines, or answer at different moments. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
+import type { TestIngesters } from "../../server/grpc/testing/ingesters.ts";
 import { createReplicaCluster, replicaEntries } from "../../server/routes/testing/replicas.ts";
 import {
   createLayoutQuerier,
@@ -14,8 +15,9 @@ import {
   runRangeQuery,
   SECOND,
 } from "../../server/routes/testing/storage-layouts.ts";
-import { settle } from "../../sim/clock.ts";
+import { type SimClock, settle } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
+import type { Querier } from "../engine/querier.ts";
 import type { TestEntry } from "../engine/scan/memory-scanner.ts";
 
 const METRIC_QUERY = 'sum by (level) (sum_over_time({app="x"} | logfmt | unwrap n [5s]))';
@@ -99,6 +101,18 @@ test("a line that only one replica has is found once its push is no longer in fl
   assert.ok(isSameMatrix(await runRangeQuery(querier, METRIC_QUERY), expected));
 });
 
+test("a third replica is awaited briefly if the first two differ", async () => {
+  const entries = createQuietStreams(0, 20);
+  const replicas = [entries, entries.slice(300), entries].map((held) => ({ entries: held }));
+  const { querier, ingesters } = await createReplicaCluster(replicas);
+  const { clock, members, traffic } = ingesters;
+  for (const [rank, { ingester }] of members.entries())
+    ingester.ownership!.locate = () => ({ rank, others: [], view: {} });
+  delayListing(ingesters, 2, 50);
+  await runWithClock(querier, clock);
+  assert.ok(traffic.bytes < 15_000, `${traffic.bytes} bytes`);
+});
+
 test("an owner that waits for its index is awaited, but not for ever", async () => {
   for (const [delayMs, isReplaced] of [
     [2000, false],
@@ -106,16 +120,8 @@ test("an owner that waits for its index is awaited, but not for ever", async () 
   ] as const) {
     const { querier, ingesters } = await createCluster(createQuietStreams(0, 20), [], []);
     const { clock, members } = ingesters;
-    const { ingester } = members[0]!;
-    const prepareQuery = ingester.prepareQuery.bind(ingester);
-    ingester.prepareQuery = (...args) => clock.sleep(delayMs).then(() => prepareQuery(...args));
-    let isDone = false;
-    const result = runRangeQuery(querier, METRIC_QUERY).finally(() => (isDone = true));
-    while (!isDone) {
-      await settle(20_000);
-      await clock.advance(100);
-    }
-    await result;
+    delayListing(ingesters, 0, delayMs);
+    await runWithClock(querier, clock);
     assert.ok(clock.ticksMs() < 5000, `${clock.ticksMs()} ms`);
     const streams = members.flatMap((member) => [
       ...member.ingester.find(SINGLE_TENANT)!.streams(),
@@ -124,3 +130,19 @@ test("an owner that waits for its index is awaited, but not for ever", async () 
     assert.equal(hasStandIn, isReplaced);
   }
 });
+
+function delayListing({ members, clock }: TestIngesters, index: number, ms: number): void {
+  const { ingester } = members[index]!;
+  const prepareQuery = ingester.prepareQuery.bind(ingester);
+  ingester.prepareQuery = (...args) => clock.sleep(ms).then(() => prepareQuery(...args));
+}
+
+async function runWithClock(querier: Querier, clock: SimClock): Promise<void> {
+  let isDone = false;
+  const result = runRangeQuery(querier, METRIC_QUERY).finally(() => (isDone = true));
+  while (!isDone) {
+    await settle(20_000);
+    await clock.advance(50);
+  }
+  await result;
+}
