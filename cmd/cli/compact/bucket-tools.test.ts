@@ -283,6 +283,12 @@ test("compact subcommands reject invalid arguments with exit code 2, and each ha
   }
 });
 
+test("the help of compact aligns the summaries of all tools", async () => {
+  const { stdout } = await lokits(["compact", "--help"]);
+  const heads = stdout.match(/^ {2}compact [a-z-]+ +/gm)!;
+  assert.equal(new Set(heads.map((head) => head.length)).size, 1, heads.join("\n"));
+});
+
 test("commands reject a path that is not a bucket and create nothing there", async () => {
   await inFolder(async (cwd) => {
     await mkdir(join(cwd, "empty"));

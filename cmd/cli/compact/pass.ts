@@ -122,7 +122,7 @@ const TOOL_SUMMARIES: Record<string, string> = {
 };
 
 const TOOL_LINES = Object.entries(TOOL_SUMMARIES).map(
-  ([name, text]) => `  compact ${name.padEnd(11)} ${text}`,
+  ([name, text]) => `  compact ${name.padEnd(12)} ${text}`,
 );
 
 export const command = defineCommand({
