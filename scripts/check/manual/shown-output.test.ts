@@ -9,3 +9,10 @@ test("a size that varies may have any unit, but its words may not change", () =>
     assert.ok(!matchesShownOutput("read 80 B", `wrote ${size}`, ["varies"]), size);
   }
 });
+
+test("a count that varies may be one or several", () => {
+  const shown = "1 chunk, 0 object requests";
+  assert.ok(matchesShownOutput(shown, "2 chunks, 1 object request", ["varies"]));
+  assert.ok(!matchesShownOutput(shown, "2 chunks, 1 object request", []));
+  assert.ok(!matchesShownOutput(shown, "2 blocks, 1 object request", ["varies"]));
+});

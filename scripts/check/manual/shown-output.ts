@@ -9,7 +9,7 @@ const CHANGING =
  * Returns whether `printed` is what an `output` block shows. In the block, `…` stands for any text
  * within a line. The block's options relax the comparison:
  * - `part` and `terminal`: the shown lines must occur in order, but others may lie between them.
- * - `varies`: all numbers and sizes may differ.
+ * - `varies`: all numbers and sizes may differ, and so may the plural of what they count.
  */
 export function matchesShownOutput(
   shown: string,
@@ -18,9 +18,7 @@ export function matchesShownOutput(
 ): boolean {
   const toLines = (text: string) => {
     const masked = text.replaceAll(CHANGING, "*");
-    return (
-      options.includes("varies") ? masked.replaceAll(/\d[\d.,]*( [kKMG]?i?B)?/g, "0") : masked
-    )
+    return (options.includes("varies") ? maskAmounts(masked) : masked)
       .split("\n")
       .map((line) => line.trim().replaceAll(/ +/g, " "))
       .filter((line) => line !== "");
@@ -34,4 +32,11 @@ export function matchesShownOutput(
   let found = 0;
   for (const line of lines) if (patterns[found]?.test(line)) found++;
   return found === patterns.length;
+}
+
+/** Makes "1 index file of 80 B" equal to "12 index files of 1.3 kB". */
+function maskAmounts(text: string): string {
+  return text
+    .replaceAll(/\d[\d.,]*( ?[kKMG]?i?B\b)?/g, "0")
+    .replaceAll(/(?<=\b0 (?:[a-z]+ )?[a-z]+)s\b/g, "");
 }

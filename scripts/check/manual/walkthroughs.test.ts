@@ -11,10 +11,14 @@ import { CLUSTER_PAGE } from "./cluster-page.ts";
 import { codeBlocks, markdownFiles } from "./pages.ts";
 import { isRunnable, MINIO_DIR, type PageSetup, runPage } from "./run-page.ts";
 
-/** Writes shop.log, with three lines on each of three days: 40 and 20 days ago, and today. */
+/**
+ * Writes shop.log, with three lines on each of three days: 40 and 20 days ago, and today. Just after
+ * midnight it waits, because lines on both sides of it would make two chunks.
+ */
 const SHOP_LOG = `
+until now=$(date +%s); [ $((now % 86400)) -gt 3 ]; do sleep 1; done
 for days in 40 20 0; do
-  log() { echo "$(date -d "$days days ago - $1 seconds" +%FT%TZ) $2"; }
+  log() { echo "$(date -d @$((now - days * 86400 - $1)) +%FT%TZ) $2"; }
   log 3 'INFO order received'
   log 2 'ERROR declined card number 4111-1111'
   log 1 'WARN connection refused'
