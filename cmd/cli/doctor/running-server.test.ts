@@ -49,3 +49,20 @@ test("an unready server, lost ingesters, incomplete results and failed reloads a
   const mixed = await lokits(["doctor", "--addr", server.url.origin, "-config.file=loki.yaml"]);
   assert.equal(mixed.code, 2);
 });
+
+test("a cluster that has forgotten a dead member gets a warning", async () => {
+  const facts = [{ name: "replication_factor", value: "3" }];
+  using server = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    routes: {
+      "/ring": Response.json({
+        shards: ["a", "b"].map((id) => ({ id, state: "ACTIVE" })),
+        members: ["a", "b"].map((address) => ({ address, facts })),
+      }),
+      "/*": new Response(),
+    },
+  });
+  const { stdout } = await lokits(["doctor", "--addr", server.url.origin]);
+  assert.match(stdout, /^warning ring .*active ingesters: 2, but replication_factor is 3/m);
+});

@@ -150,14 +150,29 @@ async function checkRing(client: Client, signal: AbortSignal): Promise<ProbeResu
   const inactive = members.filter(({ state }) => state !== "ACTIVE");
   const activeCount = members.length - inactive.length;
   return [
-    activeCount > 0
-      ? ok(`active ingesters: ${activeCount}`)
-      : failure("no ingester is active", "start the ingesters, and check memberlist.join_members"),
+    checkActiveCount(activeCount, facts),
     ...inactive.map(({ id, state }) =>
       warning(`ingester ${id} is ${state}`, "if it is gone for good, forget it on the page /ring"),
     ),
     ...compareMembers(facts),
   ];
+}
+
+/** A dead member is soon removed from the ring, and then only this count shows that it is missing. */
+function checkActiveCount(count: number, members: readonly MemberFacts[]): ProbeResult {
+  if (count === 0)
+    return failure(
+      "no ingester is active",
+      "start the ingesters, and check memberlist.join_members",
+    );
+  const factor = members
+    .flatMap(({ facts }) => facts)
+    .find(({ name }) => name === "replication_factor")?.value;
+  if (factor === undefined || count >= Number(factor)) return ok(`active ingesters: ${count}`);
+  return warning(
+    `active ingesters: ${count}, but replication_factor is ${factor}`,
+    "start the missing members, because new lines have fewer copies until then",
+  );
 }
 
 function compareMembers(members: readonly MemberFacts[]): ProbeResult[] {
