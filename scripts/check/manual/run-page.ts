@@ -22,7 +22,7 @@ export const MINIO_DIR = join(TOOLS_DIR, "minio/bin");
  * This is shorter than the test runner's timeout, so that the servers of a stuck script are still
  * killed.
  */
-const TIMEOUT_MS = 110_000;
+export const TIMEOUT_MS = 110_000;
 /** The ports that the manual's examples listen on. */
 const PORTS = ["3100", "3200", "7946", "9000", "9080", "9095"];
 const ALERTMANAGER_PORT = "9093";

@@ -7,9 +7,9 @@ import { MockDocker } from "../../../cmd/agent/testing/mock-docker.ts";
 import { skipIfMissing } from "../../../cmd/testing/external-programs.ts";
 import { inFolder } from "../../../cmd/testing/process.ts";
 import { WITHOUT_MINIO } from "../../integration/minio.ts";
-import { CLUSTER_PAGE } from "./cluster-page.ts";
-import { codeBlocks, markdownFiles } from "./pages.ts";
-import { isRunnable, MINIO_DIR, type PageSetup, runPage } from "./run-page.ts";
+import { CLUSTER_PAGE, waitForRing } from "./cluster-page.ts";
+import { codeBlocks, markdownFiles, ROOT } from "./pages.ts";
+import { isRunnable, MINIO_DIR, type PageSetup, runPage, TIMEOUT_MS } from "./run-page.ts";
 
 /**
  * Writes shop.log, with three lines on each of three days: 40 and 20 days ago, and today. Just after
@@ -77,6 +77,8 @@ const WALKTHROUGHS: Readonly<Record<string, Walkthrough>> = {
     at: { "query level=error": waitFor("lokits query A-1420 --fail-on-empty") },
   },
   "docs/getting-started.md": {
+    skip: skipIfMissing("script"),
+    at: { "query level=error": waitFor("lokits query TypeError --fail-on-empty") },
     container: ["shop", "TypeError: no total\n    at place (shop.js:1:2)\n"],
     edit: (script) => typePassword(script).replace(/(?<=webhook_url: ).*/, "http://127.0.0.1:9093"),
     after: `
@@ -85,6 +87,11 @@ const WALKTHROUGHS: Readonly<Record<string, Walkthrough>> = {
       api retention | grep '"period_seconds":2592000,.*"retention_size":1.*"waiting":\\[]'
       api rules/host -H 'Content-Type: application/yaml' -d '${ERROR_RULE}'
       ${waitFor("grep 'TypeError: no total' alerts.json")}`,
+  },
+  "docs/start/install.md": {
+    skip: !existsSync(join(ROOT, "dist/bundle")) && "there is no bundle (npm ci builds it)",
+    before: `ln -s "$ROOT/dist" dist; PATH=$PATH:$ROOT/node_modules/.bin; echo error > app.log
+export DENO_NO_UPDATE_CHECK=1`,
   },
   "docs/start/production.md": {
     skip: !existsSync(join(MINIO_DIR, "mc")) && WITHOUT_MINIO,
@@ -130,12 +137,11 @@ const WALKTHROUGHS: Readonly<Record<string, Walkthrough>> = {
     before: `printf '# shop [shop.test]\\n./cart_test.go:4:47: undefined: missing_name\\nFAIL\\tshop [build failed]\\nFAIL\\n' > build.log`,
   },
   "docs/alert/alerting.md": {
-    after: "curl -s $LOKI_ADDR/loki/api/v1/rules | grep Timeouts",
+    before: "export LOKITS_RULER_EVALUATION_INTERVAL=1s",
+    edit: (script) => script.replace("for: 1m", "for: 1s"),
+    after: waitFor("grep '3 timeouts in payments' alerts.json"),
   },
-  "docs/alert/notifications.md": {
-    before: "lokits serve -ruler.webhook-url=http://127.0.0.1:9093",
-    after: waitFor("grep LokitsTest alerts.json"),
-  },
+  "docs/alert/notifications.md": { after: waitFor("grep LokitsTest alerts.json") },
   "docs/alert/rule-tools.md": {
     skip: skipIfMissing("promtool"),
     before: `${SHOP_SERVER}\ncat > shop.yaml <<'END'\n${codeBlocks("docs/alert/alerting.md")[0]!.text}END`,
@@ -143,6 +149,10 @@ const WALKTHROUGHS: Readonly<Record<string, Walkthrough>> = {
   "docs/deploy/sizing.md": { before: `${FILES}\n${SHOP_SERVER}` },
   "docs/deploy/object-storage.md": { before: "mkdir -p buckets/logs" },
   "docs/deploy/cluster.md": CLUSTER_PAGE,
+  "docs/deploy/roles.md": {
+    before: CLUSTER_PAGE.before,
+    at: { "order paid": waitForRing("127.0.0.5 127.0.0.6") },
+  },
   "docs/secure/authentication.md": {
     edit: (script) => typePassword(script).replace("YOUR-PASSWORD", "long-secret"),
   },
@@ -155,10 +165,16 @@ const WALKTHROUGHS: Readonly<Record<string, Walkthrough>> = {
   "docs/operate/retention.md": {
     before: `${SHOP_STORE}\nlokits compact --data-dir lokits-data --retention 30d --confirm`,
     at: {
+      "--to -15d": waitFor(`lokits query '{app="shop"}' --from -90d --to -15d -c | grep -x 0`),
       "--since 24h -o raw": `lokits query '{app="shop"}' --store lokits-data/chunks -c | grep -x 6`,
       "delete cancel": `id=$(lokits delete list | sed -n 's/Request ID: //p')`,
     },
-    edit: (script) => script.replace(/(?<=--request-id )\w+/, "$id"),
+    edit: (script) =>
+      script
+        .replace(/(?<=--request-id )\w+/, "$id")
+        .replaceAll(/(?<=-interval=|-delay=)\dm|(?<=sleep )10/g, "2s"),
+    // A request waits for a minute even without a cancel period.
+    timeoutMs: 240_000,
   },
   "docs/operate/backup.md": {
     before: `${SERVER}\necho 'it works' | lokits ingest --label app=hello`,
@@ -234,7 +250,8 @@ test("each entry of the table belongs to a page with commands", () => {
 
 for (const page of pages) {
   const { skip = false, container, ...setup } = WALKTHROUGHS[page] ?? {};
-  test(`the commands of ${page} run as written`, { skip }, () =>
+  const timeout = (setup.timeoutMs ?? TIMEOUT_MS) + 10_000;
+  test(`the commands of ${page} run as written`, { skip, timeout }, () =>
     inFolder(async (folder) => {
       if (container === undefined) return await runPage(page, setup);
       const docker = new MockDocker();
