@@ -1,4 +1,4 @@
-/** Checks that relative links and images in Markdown files have existing targets. */
+/** Checks that relative links and images in Markdown files have existing targets, and that no page is about an earlier release. */
 import assert from "node:assert/strict";
 import { existsSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -76,4 +76,15 @@ test("the pages that the program, the alerts and the chart name exist", () => {
     broken.map(([link]) => link),
     [],
   );
+});
+
+test("only the changelog names earlier releases", () => {
+  const [, ...earlier] = readPage("CHANGELOG.md").match(/(?<=^## )[\d.]+/gm)!;
+  assert.ok(earlier.length > 0);
+  const naming = ["README.md", ...markdownFiles("docs")].flatMap((page) =>
+    (readPage(page).match(/\d+(\.\d+)+/g) ?? [])
+      .filter((version) => earlier.includes(version))
+      .map((version) => `${page}: ${version}`),
+  );
+  assert.deepEqual(naming, []);
 });
