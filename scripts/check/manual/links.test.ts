@@ -82,7 +82,8 @@ test("only the changelog names earlier releases", () => {
   const [, ...earlier] = readPage("CHANGELOG.md").match(/(?<=^## )[\d.]+/gm)!;
   assert.ok(earlier.length > 0);
   const naming = ["README.md", ...markdownFiles("docs")].flatMap((page) =>
-    (readPage(page).match(/\d+(\.\d+)+/g) ?? [])
+    // A value in an example response says nothing about that release.
+    (readPage(page).match(/(?<!"lokits-|[\d.])\d+(\.\d+)+/g) ?? [])
       .filter((version) => earlier.includes(version))
       .map((version) => `${page}: ${version}`),
   );
