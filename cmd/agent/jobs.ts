@@ -62,12 +62,11 @@ function createJob(
   deps: JobDeps,
   collector?: CollectorHooks,
 ): Job {
-  const { clock, random, search } = runtime;
+  const { clock, random } = runtime;
   const { logger, meter, metrics, inspector } = deps;
   const stageDeps: StageDeps = {
     clock,
     random,
-    search,
     meter,
     logger,
     metrics,

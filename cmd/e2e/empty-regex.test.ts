@@ -4,7 +4,6 @@ import { test } from "node:test";
 import type { Entry } from "../../core/agent/entry.ts";
 import { LabelSet } from "../../core/agent/label-set.ts";
 import { compileSelector } from "../../core/agent/selector.ts";
-import { runtime } from "../platform/runtime.ts";
 import { inFolder, pushLines, startServer } from "../testing/process.ts";
 import { toPreviewQuery } from "../ui/state/delete-query.ts";
 
@@ -46,7 +45,7 @@ test("a query finds all lines, while a delete and its preview take those without
   }));
 
 test("the agent's match stage, which can drop lines, takes only those without the label", () => {
-  const matches = compileSelector('{app=""} | logfmt | a=~""', runtime.search);
+  const matches = compileSelector('{app=""} | logfmt | a=~""');
   const entries = ["a=1", "b=1"].map(
     (line) => ({ labels: LabelSet.from([]), line, time: 1n }) as Entry,
   );

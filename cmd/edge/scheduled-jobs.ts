@@ -10,7 +10,6 @@ import { workerClock as clock } from "../../adapters/runtime/web/clock.ts";
 import type { Config } from "../../core/config/config.ts";
 import { inboxBarrier } from "../../core/ingest/inbox/inbox.ts";
 import { storePushes } from "../../core/ingest/inbox/store-pushes.ts";
-import { portableSearch } from "../../core/lib/bytes/search.ts";
 import type { LimitsProvider } from "../../core/model/limits.ts";
 import type { DeleteRequests } from "../../core/ports/delete-requests.ts";
 import type { Logger } from "../../core/ports/logger.ts";
@@ -81,7 +80,6 @@ export class ScheduledJobs {
       logger,
       meter,
       tenantLimits,
-      search: portableSearch,
       locations: [{ store, prefix, objects, chunks, segments }],
       schema: bucket.schema!,
       ...(passSettings.retention.enabled && {

@@ -12,7 +12,6 @@ import type { LoadedConfig } from "../../core/config/load.ts";
 import { Distributor } from "../../core/ingest/distributor/distributor.ts";
 import { Inbox } from "../../core/ingest/inbox/inbox.ts";
 import { createInboxSource } from "../../core/ingest/inbox/inbox-source.ts";
-import { portableSearch } from "../../core/lib/bytes/search.ts";
 import { MemoryCache } from "../../core/lib/cache/cache.ts";
 import { MemoryBudget } from "../../core/lib/concurrency/memory-budget.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
@@ -106,7 +105,6 @@ export async function openEdgeService(
     ...sharedDeps,
     requests: deleteRequests,
     meter: metrics,
-    search: portableSearch,
   });
   const querier = createQuerier(bucket, cache, activeDeletes, limits);
   const jobs = new ScheduledJobs({
@@ -210,10 +208,9 @@ function createQuerier(
     sources: [inbox, bucket.source].map((source) => new FilteredSource(source, activeDeletes)),
     limits,
     clock,
-    search: portableSearch,
     fetch: PREFETCH_LIMITS,
     taskBytes: PREFETCH_LIMITS.bytes / 2,
-    workers: inlineExchange({ codecs, search: portableSearch, clock }),
+    workers: inlineExchange({ codecs, clock }),
   });
 }
 

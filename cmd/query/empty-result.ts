@@ -5,7 +5,6 @@
  */
 
 import { systemClock } from "../../adapters/runtime/bun/clock.ts";
-import { portableSearch } from "../../core/lib/bytes/search.ts";
 import { formatTime } from "../../core/lib/go/time-layout.ts";
 import { printMatchers } from "../../core/lib/labels/matcher.ts";
 import { describeTextConditions } from "../../core/logql/search/text-conditions.ts";
@@ -150,7 +149,7 @@ async function describeFilters(
   const { source, userQuery, window } = context;
   const isFiles = source.kind === "files";
   const run = async (query: string) => {
-    if (!isFiles) return runOnSample(parseLogQuery(query), lines, portableSearch);
+    if (!isFiles) return runOnSample(parseLogQuery(query), lines);
     // Only the reader of the files knows their wrappers and columns.
     const selector = context.selector === undefined ? query.replace(/^\S+/, '|= ""') : query;
     return (await fetchNewestLines({ ...context, selector }, window, SAMPLE_LINES)).map(

@@ -10,26 +10,23 @@ import type { LineFilterStage } from "../logql/syntax/ast-stages.ts";
 import { withLiteralEmptyRegexes } from "../logql/syntax/empty-regex.ts";
 import { parseMatchAllLogQuery } from "../logql/syntax/parse.ts";
 import { wrapLine } from "../model/build-block.ts";
-import type { ByteSearch } from "../ports/byte-search.ts";
 import type { Entry } from "./entry.ts";
 import type { LabelSet } from "./label-set.ts";
 
 export type EntryPredicate = (entry: Entry) => boolean;
 
 /** Throws BadRequest if the text is not a log query. */
-export function compileSelector(text: string, search: ByteSearch): EntryPredicate {
+export function compileSelector(text: string): EntryPredicate {
   const query = withLiteralEmptyRegexes(parseMatchAllLogQuery(text));
   const matchers = query.matchers.map(compileMatcher);
   const matchesLabels = compileLabelPredicate(matchers);
   const filters = query.stages.filter((stage) => stage.kind === "line-filter");
   if (filters.length < query.stages.length) {
-    const passes = compilePipelinePredicate(query, search);
+    const passes = compilePipelinePredicate(query);
     return (entry) => matchesLabels(entry.labels) && passes(entry);
   }
   if (filters.length === 0) return (entry) => matchesLabels(entry.labels);
-  const lineFilters = (filters as LineFilterStage[]).map((stage) =>
-    compileLineFilter(stage, search),
-  );
+  const lineFilters = (filters as LineFilterStage[]).map((stage) => compileLineFilter(stage));
   return (entry) => matchesLabels(entry.labels) && passesAll(lineFilters, rawBytes(entry.line));
 }
 
@@ -61,8 +58,8 @@ function compileLabelPredicate(
  * Compiles a query that has stages other than line filters, by running the full LogQL pipeline on a
  * block of one line.
  */
-function compilePipelinePredicate(query: LogExpr, search: ByteSearch): EntryPredicate {
-  const pipeline = compilePipeline(query, { search });
+function compilePipelinePredicate(query: LogExpr): EntryPredicate {
+  const pipeline = compilePipeline(query);
   const streams = new WeakMap<LabelSet, ReturnType<typeof pipeline.forStream>>();
   return ({ labels, line, time }) => {
     let stream = streams.get(labels);

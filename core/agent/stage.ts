@@ -3,7 +3,6 @@
  * entries before they are sent.
  */
 import type { Functions } from "../lib/template/sprig/sprig.ts";
-import type { ByteSearch } from "../ports/byte-search.ts";
 import type { Clock, Random } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { Meter } from "../ports/meter.ts";
@@ -39,7 +38,6 @@ export type GeoLookup = (address: string) => unknown;
 export interface StageDeps {
   readonly clock: Clock;
   readonly random: Random;
-  readonly search: ByteSearch;
   readonly meter: Meter;
   readonly logger: Logger;
   readonly functions: Functions;

@@ -9,7 +9,6 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fromBase64, toBase64 } from "../lib/bytes/binary-text.ts";
 import { rawBytes, rawText } from "../lib/bytes/raw-text.ts";
-import { portableSearch } from "../lib/bytes/search.ts";
 import { sprigFunctions } from "../lib/template/sprig/sprig.ts";
 import { NOOP_LOGGER } from "../ports/logger.ts";
 import { Metrics } from "../server/telemetry/metrics.ts";
@@ -166,7 +165,6 @@ ${indented.join("\n")}
   const pipeline = compilePipeline(scrape.stages, {
     clock,
     random,
-    search: portableSearch,
     meter,
     logger: NOOP_LOGGER,
     functions: sprigFunctions({ random, environment: { CASE_ENV: "from the environment" } }),

@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { cpuUsage } from "node:process";
 import { test } from "node:test";
-import { portableSearch } from "../lib/bytes/search.ts";
 import { unlimitedMemory } from "../lib/concurrency/memory-budget.ts";
 import { createLabels } from "../lib/labels/labels.ts";
 import { compileRegex } from "../lib/regex/regex.ts";
@@ -61,7 +60,6 @@ async function runQuery(
       { ...PARAMS, ...params, limits: { ...DEFAULT_LIMITS, ...limits } },
       {
         scanner: new MemoryScanner(entries ?? createEntries(lines)),
-        search: portableSearch,
         clock: CLOCK,
         stats: newScanStats(),
         memory: unlimitedMemory(),

@@ -53,7 +53,6 @@ const LIMITS = {
 const { codecs } = runtime;
 const deps = {
   codecs,
-  search: runtime.search,
   clock: new SimClock(NOW, 0),
   logger: NOOP_LOGGER,
   meter: NOOP_METER,

@@ -1,7 +1,6 @@
 /** The fuzzer's target for the JSON and logfmt scanners: damaged lines, compared with the stages. */
 import assert from "node:assert/strict";
 import { LineBounds } from "../../core/analysis/logfile/line-splitter.ts";
-import { portableSearch } from "../../core/lib/bytes/search.ts";
 import { parseLogQuery } from "../../core/logql/syntax/parse.ts";
 import type { StreamBlock } from "../../core/model/block.ts";
 import { configureFastPaths } from "../../core/model/fast-paths.ts";
@@ -44,11 +43,7 @@ export function generateDamagedLines(seed: number, index: number) {
 function selectLines(query: string, { stream, block }: StreamBlock): Uint32Array {
   const bounds = new LineBounds();
   bounds.addAll({ ...block, count: block.rows });
-  return new LineSelector(planLogScan(parseLogQuery(query)), portableSearch).narrow(
-    block.text,
-    bounds,
-    stream,
-  );
+  return new LineSelector(planLogScan(parseLogQuery(query))).narrow(block.text, bounds, stream);
 }
 
 export async function runScannerFuzzCase(

@@ -1,4 +1,4 @@
-/** Tests the runtime's byte search, clock and random source. */
+/** Tests the runtime's clock and random source. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";

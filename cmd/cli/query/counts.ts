@@ -6,7 +6,6 @@
 
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { LineBounds } from "../../../core/analysis/logfile/line-splitter.ts";
-import { portableSearch } from "../../../core/lib/bytes/search.ts";
 import { labelValue } from "../../../core/lib/labels/labels.ts";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
 import { FAST_PATHS } from "../../../core/model/fast-paths.ts";
@@ -50,7 +49,6 @@ export function createQueryCounter(
   if (expr.kind !== "log" || selectFiles(inputs, expr.matchers).length < inputs.length)
     return undefined;
   const selector = createExactSelector(expr, {
-    search: portableSearch,
     clock: systemClock,
     worker: selectWorker,
     inputBytes: sumBytes(inputs),
@@ -80,7 +78,7 @@ export async function countInRawBytes(
         text !== undefined;
         text = await reader.nextUntimed()
       ) {
-        if (ignoresColours && hasColours(text, portableSearch)) return undefined;
+        if (ignoresColours && hasColours(text)) return undefined;
         await selector.select(text, bounds, file.stream);
         counts.set(file.name, counts.get(file.name)! + bounds.count);
       }
@@ -99,7 +97,7 @@ export async function countRecords(
 ): Promise<Counts | undefined> {
   const expr = parseQuery(query);
   if (expr.kind !== "log") return undefined;
-  const count = createRecordCounter(expr, portableSearch);
+  const count = createRecordCounter(expr);
   if (count === undefined || !FAST_PATHS.fileSelector.take()) return undefined;
   const counts = new Map(inputs.map(({ name }) => [name, 0]));
   for (const file of selectFiles(inputs, expr.matchers))

@@ -8,7 +8,6 @@ import {
   generateDamagedExport,
   generateEvents,
 } from "../../../core/analysis/logfile/records/testing/generated-exports.ts";
-import { portableSearch } from "../../../core/lib/bytes/search.ts";
 import { utf8 } from "../../../core/lib/bytes/text.ts";
 import { parseLogQuery } from "../../../core/logql/syntax/parse.ts";
 import { FAST_PATHS } from "../../../core/model/fast-paths.ts";
@@ -197,7 +196,6 @@ test("a search of prefixed lines finds and counts what the pipeline alone does",
   t.after(() => void (FAST_PATHS.fileSelector.isEnabled = true));
   const random = new Random(SEED);
   const options = {
-    search: portableSearch,
     clock: new SimClock(0n, 0),
     worker: undefined,
     inputBytes: 0,
@@ -243,12 +241,10 @@ test("records are ruled out by a column, by a field of their message and by thei
     ["user=bob", [0, 2]],
   ] as const) {
     const { log } = planLogScan(parseLogQuery((await searchTexts([csv], search)).logql));
-    const select = createRecordSelector(
-      log,
-      detectRecordFormat(text, false)!,
-      { labels: [], fingerprint: 0n },
-      portableSearch,
-    )!;
+    const select = createRecordSelector(log, detectRecordFormat(text, false)!, {
+      labels: [],
+      fingerprint: 0n,
+    })!;
     const bounds = new LineBounds();
     bounds.split(text);
     assert.deepEqual([...select(text, bounds)!], rows, search);
@@ -265,7 +261,6 @@ test("a count needs the pipeline only for the records that their fields leave un
     log,
     detectRecordFormat(text, false)!,
     { labels: [], fingerprint: 0n },
-    portableSearch,
     (count) => counts.push(count),
   )!;
   const bounds = new LineBounds();

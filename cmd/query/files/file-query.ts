@@ -4,7 +4,6 @@
  */
 
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
-import { portableSearch } from "../../../core/lib/bytes/search.ts";
 import { unlimitedMemory } from "../../../core/lib/concurrency/memory-budget.ts";
 import type { LogExpr } from "../../../core/logql/syntax/ast.ts";
 import { parseLogQuery, parseQuery } from "../../../core/logql/syntax/parse.ts";
@@ -90,7 +89,6 @@ export function queryFileLines(
     interval,
     around,
   } = userQuery;
-  const search = portableSearch;
   const clock = systemClock;
   const scan = newScanStats();
   const startMs = clock.ticksMs();
@@ -121,7 +119,6 @@ export function queryFileLines(
     selectWorker,
   };
   const { batches, hasMore } = queryFiles(inputs, query, {
-    search,
     clock,
     stats: scan,
     memory: unlimitedMemory(),

@@ -20,7 +20,6 @@ import {
   scanTimeSpan,
   type TimeSpan,
 } from "../../../core/analysis/logfile/time-span.ts";
-import { portableSearch } from "../../../core/lib/bytes/search.ts";
 import type { StreamId } from "../../../core/model/block.ts";
 import type { LogFile } from "../../../core/ports/log-file.ts";
 import { type FileStream, hasColours } from "../../../core/query/engine/files/file-reader.ts";
@@ -249,8 +248,7 @@ export class InputFile implements FileStream {
    */
   async mayHaveColours(): Promise<boolean> {
     if (this.#file.openAt === undefined) return !this.isEmpty;
-    for await (const text of readBatches(this.#file))
-      if (hasColours(text, portableSearch)) return true;
+    for await (const text of readBatches(this.#file)) if (hasColours(text)) return true;
     return false;
   }
 

@@ -6,7 +6,6 @@
 
 import { serveTasks, ThreadPool } from "../../../adapters/runtime/bun/thread-pool.ts";
 import type { Rows } from "../../../core/analysis/logfile/line-splitter.ts";
-import { portableSearch } from "../../../core/lib/bytes/search.ts";
 import {
   createSelectHandler,
   type SelectTask,
@@ -27,5 +26,5 @@ export async function runOnThread(task: SelectTask): Promise<Rows | undefined> {
 
 /** The worker thread's entry point. */
 export function serveSelectTasks(): void {
-  serveTasks(createSelectHandler(portableSearch));
+  serveTasks(createSelectHandler());
 }

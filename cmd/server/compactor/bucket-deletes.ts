@@ -22,7 +22,7 @@ export async function withoutDeletedLines(
   buckets: Buckets,
   config = new Config([]),
 ): Promise<LogSource> {
-  const { clock, search } = runtime;
+  const { clock } = runtime;
   const logger = stderrLogger("warn");
   const stores = new Set(buckets.all.map(({ objects }) => objects));
   const name = config.text("compactor.delete_request_store");
@@ -52,6 +52,6 @@ export async function withoutDeletedLines(
   };
   const listUnreadable = () => requestStores.flatMap((store) => store.listUnreadable());
   const deps = { requests: { list, listUnreadable }, limits: COMMAND_LIMITS, meter: NOOP_METER };
-  const activeDeletes = new ActiveDeletes({ ...deps, clock, logger, search });
+  const activeDeletes = new ActiveDeletes({ ...deps, clock, logger });
   return new FilteredSource(buckets.source, activeDeletes);
 }

@@ -159,9 +159,9 @@ export function createActiveDeletes(
   requests: DeleteRequests,
   { logger, meter }: { readonly logger: Logger; readonly meter: Meter },
 ): ActiveDeletes {
-  const { clock, search } = runtime;
+  const { clock } = runtime;
   const retainMs = ingester.chunkRetainPeriodMs;
-  return new ActiveDeletes({ requests, limits, clock, logger, meter, search, retainMs });
+  return new ActiveDeletes({ requests, limits, clock, logger, meter, retainMs });
 }
 
 async function openRequestStore(settings: AppSettings, logger: Logger): Promise<DeleteRequests> {

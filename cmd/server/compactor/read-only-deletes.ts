@@ -34,7 +34,7 @@ export async function openStoredFilters(
   settings: AppSettings,
   telemetry: { readonly logger: Logger; readonly meter: Meter },
 ): Promise<ActiveDeletes> {
-  const { clock, search } = runtime;
+  const { clock } = runtime;
   const { objects } = await resolveDeleteRequestStore(settings);
   const own = await openBucketRequests(settings, telemetry.logger);
   // A processed request must outlast cached index files, but Loki does not record when it finished.
@@ -54,5 +54,5 @@ export async function openStoredFilters(
     ],
     listUnreadable: () => own.listUnreadable(),
   };
-  return new ActiveDeletes({ ...telemetry, requests, limits: settings.limits, clock, search });
+  return new ActiveDeletes({ ...telemetry, requests, limits: settings.limits, clock });
 }

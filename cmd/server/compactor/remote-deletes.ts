@@ -36,8 +36,8 @@ async function openCompactorClient(
   openStored?: CompactorClientOptions["openStored"],
 ) {
   const transport = await openCompactorTransport(config, signal);
-  const { clock, search } = runtime;
-  return transport && createCompactorClient({ transport, openStored, clock, search, logger });
+  const { clock } = runtime;
+  return transport && createCompactorClient({ transport, openStored, clock, logger });
 }
 
 async function openCompactorTransport(config: Config, signal: AbortSignal) {

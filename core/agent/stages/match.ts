@@ -43,7 +43,7 @@ export function matchStage(
     throw new GoError("match stage configured to drop entries cannot contains stages");
   }
   const matchesSelector = catchStageErrors(
-    parseSelector(selector, deps),
+    parseSelector(selector),
     { stage: "match", resultOnError: false },
     deps,
   );
@@ -66,9 +66,9 @@ export function matchStage(
   }
 }
 
-function parseSelector(text: string, { search }: StageDeps): EntryPredicate {
+function parseSelector(text: string): EntryPredicate {
   try {
-    return compileSelector(text, search);
+    return compileSelector(text);
   } catch (error) {
     if (!(error instanceof BadRequest)) throw error;
     throw new GoError(`invalid selector syntax for match stage: ${error.message}`);

@@ -14,7 +14,6 @@ import type { StreamId } from "../../model/block.ts";
 import { wrapLine } from "../../model/build-block.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { ResultEntry, ResultStream } from "../../model/result.ts";
-import type { ByteSearch } from "../../ports/byte-search.ts";
 import { type FieldType, inferFieldType, mergeFieldTypes } from "./field-type.ts";
 import { isProsePair } from "./prose-pairs.ts";
 
@@ -29,7 +28,6 @@ export interface DetectedField {
 }
 
 export interface DetectorOptions {
-  readonly search: ByteSearch;
   /** Fields beyond this limit are ignored. */
   readonly maxFields: number;
   /** If set, all other fields are ignored. */
@@ -60,11 +58,13 @@ export class FieldDetector {
 
   constructor(options: DetectorOptions) {
     this.#options = options;
-    this.#json = compileParser({ kind: "json", extractions: [] }, options);
-    this.#logfmt = compileParser(
-      { kind: "logfmt", strict: false, keepEmpty: false, extractions: [] },
-      options,
-    );
+    this.#json = compileParser({ kind: "json", extractions: [] });
+    this.#logfmt = compileParser({
+      kind: "logfmt",
+      strict: false,
+      keepEmpty: false,
+      extractions: [],
+    });
   }
 
   async add(streams: readonly ResultStream[]): Promise<void> {
@@ -156,11 +156,8 @@ export class FieldDetector {
   }
 }
 
-function compileParser(stage: Stage, { search }: DetectorOptions): Pipeline {
-  return compilePipeline(
-    { kind: "log", matchers: [], stages: [stage] },
-    { search, categorize: true },
-  );
+function compileParser(stage: Stage): Pipeline {
+  return compilePipeline({ kind: "log", matchers: [], stages: [stage] }, { categorize: true });
 }
 
 /** The same depth limit as `| json`. */

@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { MemoryCache } from "../../lib/cache/cache.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
@@ -87,7 +86,7 @@ class Harness {
   }
 
   async lines(tenant: Tenant, sources = [this.openBucket().source]): Promise<string[]> {
-    const deps = { sources, limits: LIMITS, search: portableSearch };
+    const deps = { sources, limits: LIMITS };
     const request = {
       kind: "range",
       query: '{app=~".+"}',

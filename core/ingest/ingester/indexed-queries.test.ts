@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { MemoryCache } from "../../lib/cache/cache.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
@@ -68,7 +67,6 @@ class Testbed {
   readonly #deps = {
     clock: new SimClock(EPOCH + 600n * SECOND, 0),
     codecs: portableCodecs,
-    search: portableSearch,
     logger: NOOP_LOGGER,
     meter: NOOP_METER,
     schema: SIM_SCHEMA,

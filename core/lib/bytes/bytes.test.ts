@@ -2,13 +2,14 @@
  * Tests the basic byte utilities: varints, the cursor, checksums, hashes, searching and text
  * conversions.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Corrupt } from "../../model/errors.ts";
 import { fromBase64, fromHex, toBase64, toHex } from "./binary-text.ts";
 import { crc32c } from "./crc32c.ts";
 import { ByteCursor } from "./cursor.ts";
-import { portableSearch } from "./search.ts";
+import { searchBytes } from "./search.ts";
 import { compareText, utf8 } from "./text.ts";
 import { ByteWriter } from "./writer.ts";
 import { xxhash64 } from "./xxhash64.ts";
@@ -101,12 +102,12 @@ test("xxhash64() gives the reference values", () => {
   assert.equal(BigInt.asUintN(64, sum), 0x8277bd8d57261fcn);
 });
 
-test("portableSearch finds what String.indexOf finds", () => {
+test("searchBytes finds what String.indexOf finds", () => {
   const text = "abcabcabdabcabcabe trace_id=00ff trace_id=00fe";
   const bytes = utf8(text);
   for (const needle of ["", "a", "abcabe", "trace_id=00fe", "zzz", "e", "00fe", `${text}x`, text]) {
     for (let from = 0; from <= text.length; from++) {
-      const found = portableSearch.indexOf(bytes, utf8(needle), from);
+      const found = searchBytes(bytes, utf8(needle), from);
       assert.equal(found, text.indexOf(needle, from), `${needle} from ${from}`);
     }
   }

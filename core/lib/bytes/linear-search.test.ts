@@ -2,11 +2,12 @@
  * Tests the linear-time byte search against String.indexOf, and on worst-case inputs where a
  * quadratic search would not finish.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
 import { findLinear } from "./linear-search.ts";
-import { portableSearch } from "./search.ts";
+import { searchBytes } from "./search.ts";
 
 const toBytes = (text: string) => Uint8Array.from(text, (char) => char.charCodeAt(0));
 const letters = (maxLength: number) =>
@@ -41,7 +42,7 @@ test("findLinear() compares bytes through the fold table", async () => {
   await fc.assert(property, { seed: 32, numRuns: 1000 });
 });
 
-test("portableSearch is linear for needles of equal letters", () => {
+test("searchBytes is linear for needles of equal letters", () => {
   const text = toBytes("a".repeat(400_000));
   for (const position of [0, 50_000, 99_999]) {
     const needle = toBytes("a".repeat(100_000));
@@ -49,10 +50,10 @@ test("portableSearch is linear for needles of equal letters", () => {
     needle[position] = 0x62;
     // A naive search would take up to thirty billion steps in each of twenty rounds.
     for (let round = 0; round < 20; round++) {
-      assert.equal(portableSearch.indexOf(text, needle, 0), -1);
+      assert.equal(searchBytes(text, needle, 0), -1);
     }
     const haystack = text.slice();
     haystack.set(needle, 200_000);
-    assert.equal(portableSearch.indexOf(haystack, needle, 0), 200_000);
+    assert.equal(searchBytes(haystack, needle, 0), 200_000);
   }
 });

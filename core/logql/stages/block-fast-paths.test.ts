@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableSearch as search } from "../../lib/bytes/search.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { Random } from "../../sim/random.ts";
 import type { VectorAggregation } from "../syntax/ast.ts";
@@ -72,9 +71,7 @@ test("a filter on any metadata tests each row, although it names none of them", 
     metadata: createLabels({ id }),
   }));
   const query = 'sum(count_over_time({app="x"} | __metadata__="1" [1m]))';
-  const { rows } = compileExtractor(pushGrouping(parseQuery(query) as VectorAggregation)!, {
-    search,
-  })
+  const { rows } = compileExtractor(pushGrouping(parseQuery(query) as VectorAggregation)!, {})
     .forStream(streamOf({ app: "x" }))
     .run(blockOf(entries), { first: 0, end: entries.length });
   assert.deepEqual([...rows], [1, 3]);
@@ -84,7 +81,7 @@ test("a filter on any metadata tests each row, although it names none of them", 
 function assertSameSamples(query: string, entries: readonly TestEntry[]): void {
   const extractSamples = (metadataNames?: Set<string>) => {
     const aggregation = pushGrouping(parseQuery(query) as VectorAggregation)!;
-    const options = { search, metadataNames, keepsFailures: true };
+    const options = { metadataNames, keepsFailures: true };
     const { rows, labels, values } = compileExtractor(aggregation, options)
       .forStream(streamOf({ app: "x" }))
       .run(blockOf(entries), { first: 0, end: entries.length });

@@ -6,7 +6,6 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Expr, LogExpr, RangeAggregation } from "../syntax/ast.ts";
@@ -18,7 +17,6 @@ import { type Case, type CaseLine, type Outcome, parseCases } from "./testing/ca
 
 const FOLDER = new URL("../../../fixtures/logql/stages/", import.meta.url);
 const TIME = 1698462000_000000000n;
-const PIPELINE_OPTIONS = { search: portableSearch };
 
 for (const file of readdirSync(FOLDER).filter((name) => name.endsWith(".test"))) {
   for (const testCase of parseCases(file, readFileSync(new URL(file, FOLDER), "utf8"))) {
@@ -51,17 +49,14 @@ function compile({ kind, stream, text }: Case): LineProcessor {
   const id = { labels: stream, fingerprint: 1n };
   const rows = { first: 0, end: 1 };
   if (kind === "eval") {
-    const pipeline = compilePipeline(parseStages(text), PIPELINE_OPTIONS).forStream(id);
+    const pipeline = compilePipeline(parseStages(text)).forStream(id);
     return (line) => {
       const matched = pipeline.run(blockOf([{ ...line, time: TIME }]), rows);
       if (matched.count === 0) return "dropped";
       return formatResult(matched.labelsOf(0).labels, JSON.stringify(matched.line(0)));
     };
   }
-  const extractor = compileExtractor(
-    toRangeAggregation(parseQuery(text)),
-    PIPELINE_OPTIONS,
-  ).forStream(id);
+  const extractor = compileExtractor(toRangeAggregation(parseQuery(text)), {}).forStream(id);
   return (line) => {
     const samples = extractor.run(blockOf([{ ...line, time: TIME }]), rows);
     if (samples.count === 0) return "dropped";

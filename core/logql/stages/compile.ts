@@ -10,7 +10,6 @@
  */
 
 import { BadRequest } from "../../model/errors.ts";
-import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Stage } from "../syntax/ast-stages.ts";
 import { printStage } from "../syntax/print.ts";
 import { DecolorizeStage } from "./decolorize.ts";
@@ -53,7 +52,6 @@ export type Substitute = (
 
 interface Context {
   readonly substitute: Substitute | undefined;
-  readonly search: ByteSearch;
   readonly hints: ParserHints;
   readonly names: NameTable;
   readonly templates: StageTemplateOptions;
@@ -62,10 +60,10 @@ interface Context {
 /** Throws BadRequest with Loki's error message if a stage is invalid. */
 export function compileStages(stages: readonly LokiStage[], context: Context): Program {
   const [first, ...rest] = reorder(stages);
-  const filters = compileFilters(first!, context);
+  const filters = compileFilters(first!);
   const rowStages = compileRowStages(first!, context);
   for (const group of rest) {
-    for (const [index, filter] of compileFilters(group, context).entries())
+    for (const [index, filter] of compileFilters(group).entries())
       rowStages.push(
         context.substitute?.(group.filters[index]!, context) ?? new RowLineFilter(filter),
       );
@@ -74,8 +72,8 @@ export function compileStages(stages: readonly LokiStage[], context: Context): P
   return { filters, rowStages };
 }
 
-function compileFilters({ filters }: StageGroup, { search }: Context): LineFilter[] {
-  return withStageContext(filters, () => filters.map((stage) => compileLineFilter(stage, search)));
+function compileFilters({ filters }: StageGroup): LineFilter[] {
+  return withStageContext(filters, () => filters.map((stage) => compileLineFilter(stage)));
 }
 
 function compileRowStages({ rowStages }: StageGroup, context: Context): RowStage[] {

@@ -1,6 +1,6 @@
 /**
  * Substring search within a single line. It uses a naive scan, and switches to a linear-time
- * algorithm after too many partial matches. Whole blocks are searched through ByteSearch instead.
+ * algorithm after too many partial matches. Whole blocks are searched with `searchBytes` instead.
  */
 import { findLinear, MAX_WASTED_COMPARISONS } from "../../lib/bytes/linear-search.ts";
 

@@ -9,7 +9,6 @@ import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { GOLDEN } from "../../../fixtures/golden/recordings.ts";
 import { KNOWN_LOKI_BUGS } from "../../../fixtures/logql/known-loki-bugs.ts";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { compareLabels, createLabels, toObject } from "../../lib/labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../lib/labels/matcher.ts";
@@ -97,7 +96,7 @@ function runQuery(
     (text) => BigInt(Date.parse(text)) * 1_000_000n,
   );
   try {
-    const pipeline = compilePipeline(expr, { search: portableSearch });
+    const pipeline = compilePipeline(expr);
     const lines = selectStreams(corpus, expr.matchers).flatMap(({ stream, block }) => {
       const matched = pipeline.forStream(stream).run(block, { first: 0, end: block.rows });
       return Array.from({ length: matched.count }, (_, index) => ({

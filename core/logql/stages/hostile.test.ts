@@ -3,7 +3,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import type { LogExpr } from "../syntax/ast.ts";
 import { parseQuery } from "../syntax/parse.ts";
 import { compilePipeline } from "./pipeline.ts";
@@ -17,9 +16,7 @@ const SIZE = 200_000;
  */
 function run(stages: string, line: string): { labelCount: number; line: string; error: string } {
   const expr = parseQuery(`{app="x"} ${stages}`) as LogExpr;
-  const pipeline = compilePipeline(expr, { search: portableSearch }).forStream(
-    streamOf({ app: "x" }),
-  );
+  const pipeline = compilePipeline(expr).forStream(streamOf({ app: "x" }));
   const matched = pipeline.run(blockOf([{ time: 0n, line }]), { first: 0, end: 1 });
   const { labels } = matched.labelsOf(0);
   const error = labels.find(([name]) => name === "__error__")?.[1] ?? "";

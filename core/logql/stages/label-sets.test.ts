@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { LimitExceeded } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { LogExpr } from "../syntax/ast.ts";
@@ -25,7 +24,7 @@ function collectLabelSets(
   options: Partial<PipelineOptions> = {},
 ): LabelSet[] {
   const expr = parseQuery(query) as LogExpr;
-  const pipeline = compilePipeline(expr, { search: portableSearch, ...options });
+  const pipeline = compilePipeline(expr, { ...options });
   return streams.flatMap(({ stream = { app: "x" }, lines }) => {
     const block = blockOf(lines.map((line) => ({ time: 0n, ...line })));
     const range = { first: 0, end: block.rows };

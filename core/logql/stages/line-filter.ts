@@ -14,7 +14,6 @@ import { compileIp } from "../../lib/regex/ip.ts";
 import type { Regex } from "../../lib/regex/regex.ts";
 import { type Simplified, simplifyRegex } from "../../lib/regex/simplify.ts";
 import { BadRequest } from "../../model/errors.ts";
-import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { LineFilterStage } from "../syntax/ast-stages.ts";
 import {
   CallbackPredicate,
@@ -35,18 +34,18 @@ export interface LineFilter {
 }
 
 /** Throws BadRequest for an invalid pattern or address. */
-export function compileLineFilter(stage: LineFilterStage, search: ByteSearch): LineFilter {
+export function compileLineFilter(stage: LineFilterStage): LineFilter {
   const keepsMatches = !stage.op.startsWith("!");
   const isIp = stage.ip || stage.or.some(({ ip }) => ip);
   if (isIp && stage.op !== "|=" && stage.op !== "!=") throw new BadRequest("ip: invalid operation");
   const alternatives = getAlternatives(stage);
   const predicates = alternatives.flatMap(({ match, ip }) =>
-    ip ? compileIpPredicate(match) : compileTextPredicates(stage.op, match, search),
+    ip ? compileIpPredicate(match) : compileTextPredicates(stage.op, match),
   );
   const always = predicates.find((test) => test instanceof MatchAllPredicate);
   if (always !== undefined) return { predicate: always, keepsMatches };
-  const portable = anyOf([...predicates, ...createUnicodeFoldFallback(predicates, search)]);
-  const compileNeedles = () => compileNeedleSearch(stage.op, alternatives, search);
+  const portable = anyOf([...predicates, ...createUnicodeFoldFallback(predicates)]);
+  const compileNeedles = () => compileNeedleSearch(stage.op, alternatives);
   return { predicate: new KernelPredicate(portable, compileNeedles), keepsMatches };
 }
 
@@ -81,33 +80,28 @@ function compileIpPredicate(pattern: string): LinePredicate {
   return new CallbackPredicate((text, start, end) => ip.testBytes(text, start, end));
 }
 
-function compileTextPredicates(
-  op: LineFilterStage["op"],
-  match: string,
-  search: ByteSearch,
-): LinePredicate[] {
+function compileTextPredicates(op: LineFilterStage["op"], match: string): LinePredicate[] {
   switch (op) {
     case "|=":
     case "!=":
-      return [contains(match, search)];
+      return [contains(match)];
     case "|~":
     case "!~":
-      return simplifyRegex(match, "line").map((filter) => compileSimplified(filter, search));
+      return simplifyRegex(match, "line").map((filter) => compileSimplified(filter));
     case "|>":
     case "!>":
-      return [compilePatternPredicate(match, search)];
+      return [compilePatternPredicate(match)];
   }
 }
 
-function contains(text: string, search: ByteSearch): LinePredicate {
-  return text === "" ? new MatchAllPredicate() : new ContainsPredicate(search, rawBytes(text));
+function contains(text: string): LinePredicate {
+  return text === "" ? new MatchAllPredicate() : new ContainsPredicate(rawBytes(text));
 }
 
-function compilePatternPredicate(pattern: string, search: ByteSearch): LinePredicate {
+function compilePatternPredicate(pattern: string): LinePredicate {
   const filter = new PatternFilter(pattern);
   const { requiredLiteral } = filter;
-  const prefilter =
-    requiredLiteral === undefined ? [] : [new ContainsPredicate(search, requiredLiteral)];
+  const prefilter = requiredLiteral === undefined ? [] : [new ContainsPredicate(requiredLiteral)];
   return new CallbackPredicate((text, start, end) => filter.test(text, start, end), prefilter);
 }
 
@@ -121,10 +115,10 @@ const MIN_SELECTIVE_LENGTH = 3;
 const MAX_SEARCHES = 2;
 
 /** Returns searches for the literals that a line must contain before the regex is run on it. */
-function createLiteralPrefilters(regex: Regex, search: ByteSearch): LinePredicate[] {
+function createLiteralPrefilters(regex: Regex): LinePredicate[] {
   return [...regex.literalSets().slice(0, 1).filter(areSelective), ...getSecondaryLiterals(regex)]
     .slice(0, MAX_SEARCHES)
-    .map((texts) => anyOf(texts.map((text) => contains(text, search))));
+    .map((texts) => anyOf(texts.map((text) => contains(text))));
 }
 
 /**
@@ -142,13 +136,11 @@ function areSelective(texts: readonly string[]): boolean {
   return texts.every(({ length }) => length >= MIN_SELECTIVE_LENGTH);
 }
 
-function compileSimplified(filter: Simplified<"line">, search: ByteSearch): LinePredicate {
+function compileSimplified(filter: Simplified<"line">): LinePredicate {
   if (filter.kind === "contains")
-    return filter.fold
-      ? new ContainsIgnoreCasePredicate(filter.literal)
-      : contains(filter.literal, search);
+    return filter.fold ? new ContainsIgnoreCasePredicate(filter.literal) : contains(filter.literal);
   const { regex } = filter;
-  const required = createLiteralPrefilters(regex, search);
+  const required = createLiteralPrefilters(regex);
   return new CallbackPredicate((text, start, end) => regex.testBytes(text, start, end), required);
 }
 
@@ -165,16 +157,13 @@ const FOLDED_LETTERS = [
  * lines that contain one of FOLDED_LETTERS, which replaces those letters with ASCII and searches
  * again.
  */
-function createUnicodeFoldFallback(
-  predicates: readonly LinePredicate[],
-  search: ByteSearch,
-): LinePredicate[] {
+function createUnicodeFoldFallback(predicates: readonly LinePredicate[]): LinePredicate[] {
   const folded = predicates.filter((test) => test instanceof ContainsIgnoreCasePredicate);
   const letters = FOLDED_LETTERS.filter(({ ascii }) =>
     folded.some(({ needle }) => needle.includes(ascii.charCodeAt(0))),
   );
   if (letters.length === 0) return [];
-  const hasLetter = anyOf(letters.map(({ letter }) => contains(letter, search)));
+  const hasLetter = anyOf(letters.map(({ letter }) => contains(letter)));
   let anyFolded: LinePredicate | undefined;
   const test = (text: Uint8Array, start: number, end: number) => {
     if (!hasLetter.test(text, start, end)) return false;

@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import type { Block } from "../../model/block.ts";
 import { compileLineFilter } from "./line-filter.ts";
 import {
@@ -17,8 +16,7 @@ import { Selection } from "./selection.ts";
 import { blockOf } from "./testing/blocks.ts";
 
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
-const contains = (needle: string): LinePredicate =>
-  new ContainsPredicate(portableSearch, utf8(needle));
+const contains = (needle: string): LinePredicate => new ContainsPredicate(utf8(needle));
 
 /** Returns the rows that match the predicate, or those that do not if `keepsMatches` is false. */
 function selectRows(test: LinePredicate, block: Block, keepsMatches = true): number[] {
@@ -80,8 +78,7 @@ test("case-insensitive search folds ASCII by bytes and other text by Unicode rul
   check(new ContainsIgnoreCasePredicate("error1"), "ERRORQ", false);
   check(new ContainsIgnoreCasePredicate("k"), "\u212a", false); // The Kelvin sign is not ASCII.
   const regex = (match: string) =>
-    compileLineFilter({ kind: "line-filter", op: "|~", match, ip: false, or: [] }, portableSearch)
-      .predicate;
+    compileLineFilter({ kind: "line-filter", op: "|~", match, ip: false, or: [] }).predicate;
   check(regex("(?i)k"), "\u212a", true);
   check(regex("(?i)zürich"), "in ZÜRICH", true);
   check(regex("(?i)ß"), "SS", false);

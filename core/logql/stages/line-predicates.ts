@@ -9,9 +9,9 @@
  * `scattered`, which means that its lines are not stored in row order.
  */
 
+import { searchBytes } from "../../lib/bytes/search.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import type { Block } from "../../model/block.ts";
-import type { ByteSearch } from "../../ports/byte-search.ts";
 import { findBytes, findBytesIgnoringCase } from "./find-bytes.ts";
 import type { BlockPredicate } from "./selection.ts";
 
@@ -53,11 +53,9 @@ export function isSparse({ starts, ends }: Block, rows: Uint32Array): boolean {
 
 /** Matches lines that contain the needle. */
 export class ContainsPredicate implements LinePredicate {
-  readonly #search: ByteSearch;
   readonly needle: Uint8Array;
 
-  constructor(search: ByteSearch, needle: Uint8Array) {
-    this.#search = search;
+  constructor(needle: Uint8Array) {
     this.needle = needle;
   }
 
@@ -81,7 +79,7 @@ export class ContainsPredicate implements LinePredicate {
     let index = 0;
     let searchOffset = starts[rows[0]!]!;
     for (;;) {
-      const hit = this.#search.indexOf(area, this.needle, searchOffset);
+      const hit = searchBytes(area, this.needle, searchOffset);
       if (hit < 0) return;
       // Skip the rows that end before the hit does.
       while (index < rows.length && ends[rows[index]!]! < hit + size) index++;

@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { Random } from "../../sim/random.ts";
 import {
@@ -14,7 +13,7 @@ import {
 } from "./line-predicates.ts";
 import { anyOf } from "./multi-literal.ts";
 
-const contains = (text: string) => new ContainsPredicate(portableSearch, utf8(text));
+const contains = (text: string) => new ContainsPredicate(utf8(text));
 
 /** Tests a line surrounded by unrelated bytes. */
 function passes(test: LinePredicate, line: string, padding = "ab"): boolean {
@@ -59,7 +58,7 @@ test("strings are tried individually only after many long partial matches", () =
     }
   }
   const texts = Array.from({ length: 100 }, (_, number) => `${"a".repeat(500)}${number}!`);
-  const combined = anyOf(texts.map((text) => new CountingPredicate(portableSearch, utf8(text))));
+  const combined = anyOf(texts.map((text) => new CountingPredicate(utf8(text))));
   assert.deepEqual(
     [passes(combined, `x ${texts[42]} y`), passes(combined, "aaaa 7!"), tries],
     [true, false, 0],

@@ -6,7 +6,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { searchLines } from "../../lib/bytes/scan-kernel.ts";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { compileRegex } from "../../lib/regex/regex.ts";
 import { Random } from "../../sim/random.ts";
@@ -50,8 +49,7 @@ function generateLines(random: Random): string[] {
   );
 }
 
-const compileNeedles = (match: string) =>
-  compileNeedleSearch("|~", [{ match, ip: false }], portableSearch);
+const compileNeedles = (match: string) => compileNeedleSearch("|~", [{ match, ip: false }]);
 
 test("a line filter marks exactly the rows of a block that it matches one by one", () => {
   for (let seed = 1; seed <= ROUNDS; seed++) {
@@ -66,7 +64,7 @@ test("a line filter marks exactly the rows of a block that it matches one by one
     );
     const rows = Uint32Array.from(lines.keys()).filter(() => random.chance(0.9));
     const stage = { kind: "line-filter", op: "|~", match, ip: false, or: [] } as const;
-    const predicate = compileLineFilter(stage, portableSearch).predicate;
+    const predicate = compileLineFilter(stage).predicate;
     const marks = new Uint8Array(rows.length);
     predicate.mark(block, rows, marks);
     const expected = Uint8Array.from(rows, (row) =>

@@ -7,9 +7,11 @@
  * decides the filter. Otherwise it finds candidates for the filter's TypeScript predicate, which
  * also takes over wherever the kernel cannot run.
  */
+
 import { encodeNeedles } from "../../lib/bytes/needles.ts";
 import { rawBytes } from "../../lib/bytes/raw-text.ts";
 import { MIN_KERNEL_ROWS, scanSelectedRows, UNDECIDED } from "../../lib/bytes/scan-kernel.ts";
+import { searchBytes } from "../../lib/bytes/search.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { parseRegex } from "../../lib/regex/parse.ts";
 import {
@@ -21,7 +23,6 @@ import {
 } from "../../lib/regex/required-needles.ts";
 import type { Block } from "../../model/block.ts";
 import { FAST_PATHS } from "../../model/fast-paths.ts";
-import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { LineFilterStage } from "../syntax/ast-stages.ts";
 import { isSparse, type LinePredicate } from "./line-predicates.ts";
 
@@ -38,9 +39,8 @@ export class NeedleSearch {
   /** Whether the runtime's substring search is faster, as long as matches are rare. */
   readonly prefersNativeSearch: boolean;
   readonly #exceptions: readonly Uint8Array[];
-  readonly #search: ByteSearch;
 
-  constructor(required: RequiredNeedles, search: ByteSearch) {
+  constructor(required: RequiredNeedles) {
     const { needles } = required;
     this.encoded = encodeNeedles(needles);
     this.isExact = required.isExact;
@@ -50,12 +50,11 @@ export class NeedleSearch {
       needles.length <= FAST_PATHS.needleKernel.thresholds.maxNativeLiterals &&
       needles.flat().every(({ length }) => length === 1);
     this.#exceptions = required.exceptions.map(utf8);
-    this.#search = search;
   }
 
   /** Whether the text is free of the rare characters that could hide a match from the needles. */
   appliesTo(text: Uint8Array): boolean {
-    return this.#exceptions.every((char) => this.#search.indexOf(text, char, 0) < 0);
+    return this.#exceptions.every((char) => searchBytes(text, char, 0) < 0);
   }
 }
 
@@ -66,7 +65,6 @@ export class NeedleSearch {
 export function compileNeedleSearch(
   op: LineFilterStage["op"],
   alternatives: LineFilterStage["or"],
-  search: ByteSearch,
 ): NeedleSearch | undefined {
   const size = alternatives.reduce((sum, { match }) => sum + match.length, 0);
   // Pattern filters (`|>`, `!>`) and `ip()` have no needles.
@@ -79,7 +77,7 @@ export function compileNeedleSearch(
   );
   const rarity = estimateRarity(required);
   const isSelective = required.isExact ? rarity > 0 : rarity >= MIN_INEXACT_RARITY;
-  return isSelective ? new NeedleSearch(required, search) : undefined;
+  return isSelective ? new NeedleSearch(required) : undefined;
 }
 
 /** Speeds up a predicate on blocks of many rows. */

@@ -1,7 +1,6 @@
 /** Tests that a log pipeline does not keep something for every line that it has processed. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { parseLogQuery } from "../syntax/parse.ts";
 import { compilePipeline } from "./pipeline.ts";
 import { blockOf, streamOf } from "./testing/blocks.ts";
@@ -14,7 +13,7 @@ const OUTPUT_GROUPING_BY_SITUATION = {
 for (const [situation, output] of Object.entries(OUTPUT_GROUPING_BY_SITUATION)) {
   test(`the caches of earlier streams are dropped if ${situation}`, () => {
     const log = parseLogQuery('{pod=~".+"} | logfmt');
-    const pipeline = compilePipeline(log, { search: portableSearch, output });
+    const pipeline = compilePipeline(log, { output });
     const block = blockOf(Array.from({ length: 500 }, (_, n) => ({ time: 0n, line: `n=${n}` })));
     const streams = Array.from({ length: 50 }, (_, pod) => streamOf({ pod: `${pod}` }));
     const firstState = pipeline.forStream(streams[0]!);

@@ -68,7 +68,7 @@ export interface RunOptions {
 /**
  * Compiles a log query's stages. Throws BadRequest with Loki's error message if a stage is invalid.
  */
-export function compilePipeline(log: LogExpr, options: PipelineOptions): Pipeline {
+export function compilePipeline(log: LogExpr, options: PipelineOptions = {}): Pipeline {
   const { stages, tail } = splitTail(log.stages);
   const names = new NameTable();
   const projection = createProjection(options.output, names);

@@ -8,7 +8,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
 import { rounds } from "../../../fixtures/rounds.ts";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
 import type { Block } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
@@ -254,7 +253,7 @@ test("parser hints do not change results for well-formed lines", LONG_TIMEOUT, a
       const names = groupsByMany ? ["a_v", "p_v", "sm", "app"] : ["c_v"];
       const sum = parseQuery(`sum by (${names}) (count_over_time(${query} [1m]))`);
       assert.ok(sum.kind === "vector-aggregation");
-      const samples = compileExtractor(pushGrouping(sum)!, { search: portableSearch })
+      const samples = compileExtractor(pushGrouping(sum)!, {})
         .forStream(STREAM_ID)
         .run(blockOf(rows), { first: 0, end: rows.length });
       const actual = Array.from({ length: samples.count }, (_, index) => {
@@ -280,7 +279,7 @@ function runPipeline(
   range = { first: 0, end: block.rows },
   options: RunOptions = {},
 ): string[] {
-  const pipeline = compilePipeline(expr, { search: portableSearch }).forStream(STREAM_ID);
+  const pipeline = compilePipeline(expr).forStream(STREAM_ID);
   const matched = pipeline.run(block, range, options);
   return Array.from({ length: matched.count }, (_, index) => {
     const line = matched.line(index);

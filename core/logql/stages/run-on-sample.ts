@@ -4,7 +4,6 @@ import { utf8 } from "../../lib/bytes/text.ts";
 import type { Entry } from "../../model/block.ts";
 import { wrapLine } from "../../model/build-block.ts";
 import type { Labels } from "../../model/labels.ts";
-import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { LogExpr } from "../syntax/ast.ts";
 import { compilePipeline } from "./pipeline.ts";
 
@@ -12,9 +11,8 @@ import { compilePipeline } from "./pipeline.ts";
 export function runOnSample(
   log: LogExpr,
   entries: readonly (Pick<Entry, "time" | "line"> & { readonly labels: Labels })[],
-  search: ByteSearch,
 ): Labels[] {
-  const pipeline = compilePipeline(log, { search });
+  const pipeline = compilePipeline(log);
   return entries.flatMap(({ labels, line, time }) => {
     const stream = { labels, fingerprint: 0n };
     const matched = pipeline

@@ -6,7 +6,6 @@
  */
 import { TemplateBudget } from "../../lib/template/limits.ts";
 import type { Block, StreamId } from "../../model/block.ts";
-import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { LabelFilter } from "../syntax/ast-stages.ts";
 import { BaseLabels } from "./base-labels.ts";
 import { compileStages, createBuilderHints, type Substitute } from "./compile.ts";
@@ -25,7 +24,6 @@ import { Selection } from "./selection.ts";
 import { GrowthLimiter } from "./template-growth.ts";
 
 export interface StageRunnerOptions {
-  readonly search: ByteSearch;
   /**
    * Returns the time for `now` in templates, in Unix nanoseconds. By default, the row's timestamp
    * is used.
@@ -72,7 +70,6 @@ export class StageRunner {
   ) {
     this.names = names;
     const { filters, rowStages } = compileStages(stages, {
-      search: options.search,
       substitute: options.substitute,
       templates: {
         growth: new GrowthLimiter(),

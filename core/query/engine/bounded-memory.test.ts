@@ -5,7 +5,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { MemoryBudget, unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import type { Entry } from "../../model/block.ts";
@@ -78,7 +77,6 @@ class SmallQuerier {
     this.#querier = new Querier({
       sources: [source],
       limits: { forTenant: () => this.#limits },
-      search: portableSearch,
       clock,
       memory: new QueryMemory({ pool: this.pool, process, clock, meter: NOOP_METER, waitMs: 0 }),
     });

@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
 import { labelsEqual } from "../../lib/labels/labels.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
@@ -53,7 +52,6 @@ async function run({ query, options, form, entries }: Case, blockRows = 500): Pr
     { ...options, instant: form === "instant", limits },
     {
       scanner: new MemoryScanner(entries, { blockRows }),
-      search: portableSearch,
       clock: CLOCK,
       stats: newScanStats(),
       memory: unlimitedMemory(),

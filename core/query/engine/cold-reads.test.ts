@@ -7,7 +7,6 @@ import { test } from "node:test";
 import { START } from "../../../fixtures/http/in-memory-server.ts";
 import { Ingester } from "../../ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../ingest/ingester/settings.ts";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
@@ -119,10 +118,9 @@ async function setUp(fetch?: FetchBounds): Promise<{ store: SlowStore; querier: 
     indexPrefix: "index/",
     uploader: "u",
   });
-  const search = portableSearch;
   const sources = [bucket.source];
   const bounds = fetch === undefined ? {} : { fetch };
-  return { store, querier: new Querier({ sources, limits: LIMITS, clock, search, ...bounds }) };
+  return { store, querier: new Querier({ sources, limits: LIMITS, clock, ...bounds }) };
 }
 
 const RANGE: Omit<RangeRequest, "query"> = {

@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
@@ -58,7 +57,6 @@ function runQuery(
   };
   return evaluate(parseQuery(query), params, {
     scanner,
-    search: portableSearch,
     clock: options.clock ?? CLOCK,
     memory: unlimitedMemory(),
     stats: options.stats ?? newScanStats(),
@@ -255,7 +253,6 @@ test("`last` reads from the end and stops, whatever the direction", async () => 
   );
   const result = await evaluate({ ...query, stages: [{ kind: "last", count: 2 }] }, PARAMS, {
     scanner,
-    search: portableSearch,
     clock: CLOCK,
     stats: newScanStats(),
     memory: unlimitedMemory(),

@@ -14,7 +14,6 @@ import {
   recordedGroups,
   resultToJson,
 } from "../../../fixtures/logql/recorded.ts";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
@@ -83,7 +82,6 @@ async function handleRequest(request: Recorded, scanner: MemoryScanner): Promise
     }
     const result = await evaluate(expr, params, {
       scanner,
-      search: portableSearch,
       clock: CLOCK,
       stats: newScanStats(),
       memory: unlimitedMemory(),

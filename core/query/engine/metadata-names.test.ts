@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { blockOf } from "../../logql/stages/testing/blocks.ts";
 import {
@@ -97,7 +96,7 @@ for (const [title, layout, getNames, unrelatedNameCount] of [
 test("a delete request finds stored metadata by its normalized name", () => {
   const block = blockOf(generateEntries(getStoredNames));
   const rows: number[] = [];
-  new CompiledQuery('{app="x"} | x_request_id="r41"', portableSearch)
+  new CompiledQuery('{app="x"} | x_request_id="r41"')
     .forStream([])!
     .run(block, { first: 0, end: block.rows }, (row) => rows.push(row));
   assert.deepEqual(rows, [41]);

@@ -18,7 +18,6 @@ import type { Tenant } from "../../model/tenant.ts";
 import { NS_PER_MS, nsToMs } from "../../model/time.ts";
 import { withoutNotes } from "../../model/warnings.ts";
 import type { Analysis, AnalysisRequest, AnalyzedRange } from "../../ports/analysis.ts";
-import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { CountRequest, Counts } from "../../ports/counts.ts";
 import type {
@@ -72,7 +71,6 @@ import { type SubscribeToTail, tail } from "./tail.ts";
 import { createEmptyResult, type ValidatedQuery, validateQuery } from "./validate-query.ts";
 
 export interface QuerierDeps extends ScopeDeps {
-  readonly search: ByteSearch;
   readonly clock: Clock;
   /** Subscribes to incoming lines. Tailing requires it. */
   readonly follow?: SubscribeToTail;
@@ -296,7 +294,7 @@ export class Querier implements QueryService {
   }
 
   tail(tenant: Tenant, request: TailRequest, signal: AbortSignal): AsyncIterable<TailBatch> {
-    const { follow, search, clock } = this.#deps;
+    const { follow, clock } = this.#deps;
     if (follow === undefined) throw new BadRequest("tailing needs an ingester in this process");
     const expr = parseQuery(request.query);
     if (expr.kind !== "log") throw new BadRequest("only log selector is supported");
@@ -327,7 +325,7 @@ export class Querier implements QueryService {
         );
       return output.result;
     };
-    return tail({ tenant, expr, request, follow, history, search, clock, signal });
+    return tail({ tenant, expr, request, follow, history, clock, signal });
   }
 
   async #run(
@@ -391,11 +389,10 @@ export class Querier implements QueryService {
 
   #createContext(scope: Scope, signal: AbortSignal, memory: MemoryReservation) {
     const { scanner, limits, passPlans } = scope;
-    const { search, clock } = this.#deps;
+    const { clock } = this.#deps;
     const timeLimit = new TimeLimit(limits.queryTimeoutMs, clock, signal);
     const context = {
       scanner,
-      search,
       clock,
       stats: newScanStats(),
       signal: timeLimit.signal,

@@ -4,10 +4,10 @@
  */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { Buffer } from "node:buffer";
+import { mock, test } from "node:test";
 import { RE2JS } from "re2js";
 import { LineBounds } from "../../analysis/logfile/line-splitter.ts";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { compileMatcher } from "../../lib/labels/matcher.ts";
@@ -139,7 +139,7 @@ function complementRows(rows: readonly number[]): number[] {
 /** Returns the rows that a pipeline matches, evaluated in the same way as a delete request. */
 function findMatchingRows(pipeline: string, block: Block): number[] {
   const rows: number[] = [];
-  new CompiledQuery(`{app="x"} ${pipeline}`, portableSearch)
+  new CompiledQuery(`{app="x"} ${pipeline}`)
     .forStream([])!
     .run(block, { first: 0, end: block.rows }, (row) => rows.push(row));
   return rows;
@@ -157,10 +157,7 @@ test("line filters, their required literals and their index predicates agree wit
     ] as const) {
       assert.deepEqual(findMatchingRows(filter, block), expected, filter);
       const stages = parseStages(filter);
-      const { predicate: compiled, keepsMatches } = compileLineFilter(
-        stages[0] as LineFilterStage,
-        portableSearch,
-      );
+      const { predicate: compiled, keepsMatches } = compileLineFilter(stages[0] as LineFilterStage);
       const passes = (row: number) =>
         compiled.test(block.text, block.starts[row]!, block.ends[row]!) === keepsMatches;
       assert.deepEqual(ROWS.filter(passes), expected, filter);
@@ -235,15 +232,13 @@ test("the prefilter of files keeps every line that re2js matches", () => {
   const file = ["x-err", "err-x", ...TEXTS].join("\n");
   const lines = file.split("\n");
   const bytes = utf8(`${file}\n`);
-  const latin1 = (text: Uint8Array) => String.fromCharCode(...text);
-  const search = { ...portableSearch, latin1 };
   let filtered = 0;
   // The first pattern could match across the file's first two lines, and so hide the real match in
   // the first.
   for (const pattern of ["x-err\ne|-e+", ...generatePatterns(400)]) {
     const bounds = new LineBounds();
     const { searches } = planLogScan(parseLogQuery(`{app="x"} |~ ${quote(pattern)}`));
-    const prefilter = compilePrefilter(searches, search);
+    const prefilter = compilePrefilter(searches);
     if (prefilter === undefined) continue;
     prefilter(bytes, bounds);
     filtered++;
@@ -259,15 +254,12 @@ test("the prefilter of files keeps every line that re2js matches", () => {
 test("the file prefilter accepts very long lines without searching them, and still filters other lines", () => {
   const long = "a".repeat(5000);
   const bytes = utf8([long, "ab!", "ab", "", long, long, "b", "ac!", long].join("\n"));
-  const latin1 = (text: Uint8Array) => {
-    assert.ok(text.length < long.length);
-    return String.fromCharCode(...text);
-  };
+  const decode = mock.method(Buffer.prototype, "latin1Slice");
   const bounds = new LineBounds();
-  compilePrefilter([{ kind: "regex", pattern: "a\\w+!" }], { ...portableSearch, latin1 })!(
-    bytes,
-    bounds,
-  );
+  compilePrefilter([{ kind: "regex", pattern: "a\\w+!" }])!(bytes, bounds);
+  decode.mock.restore();
+  const sizes: number[] = decode.mock.calls.map(({ result }: { result: string }) => result.length);
+  assert.ok(sizes.length > 0 && sizes.every((size) => size < long.length), `${sizes}`);
   const candidates = Array.from({ length: bounds.count }, (_, index) =>
     fromUtf8(bytes, bounds.starts[index], bounds.ends[index]),
   );

@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
@@ -74,7 +73,6 @@ for (const direction of ["forward", "backward"] as const) {
       const blocks: Block[] = [];
       const request = { matchers: [], from: 0n, through: 10_000n, direction };
       const context = {
-        search: portableSearch,
         clock: new SimClock(0n),
         stats: newScanStats(),
         memory: unlimitedMemory(),

@@ -4,7 +4,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rowsToBlock } from "../../../fixtures/chunk/rows.ts";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import type { LogExpr } from "../../logql/syntax/ast.ts";
@@ -53,7 +52,6 @@ async function runTail(
     request: { query: "", start: 0n, limit: 100, delayMs: 0 },
     follow: () => subscription,
     history: async () => ({ kind: "streams", streams }),
-    search: portableSearch,
     clock: new SimClock(),
     signal: stop.signal,
   });

@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
@@ -58,7 +57,6 @@ async function countYields(
     },
     {
       scanner: new MemoryScanner(lines),
-      search: portableSearch,
       clock,
       stats: newScanStats(),
       memory: unlimitedMemory(),

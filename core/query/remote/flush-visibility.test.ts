@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Flusher } from "../../ingest/ingester/sweep.ts";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
@@ -60,7 +59,6 @@ async function setup(indexVisibilityDelayMs: number, { isSingleProcess = false }
     sources: [createClusterSource(source, { buckets, index: buckets.source, clock })],
     limits: { forTenant: () => limits },
     clock,
-    search: portableSearch,
   });
   const countLines = async () => {
     const range = { kind: "range", start: START, end: START + 3600n * SECOND } as const;

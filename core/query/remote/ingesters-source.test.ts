@@ -8,7 +8,6 @@ import { recordedCorpus } from "../../../fixtures/grpc/calls.ts";
 import { PUSHER } from "../../cluster/rpc/methods.ts";
 import { decodeProto } from "../../ingest/codec/decode-proto.ts";
 import { IngesterSource } from "../../ingest/ingester/source.ts";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { newScanStats } from "../../model/stats.ts";
@@ -93,7 +92,6 @@ async function setup(replicaSets: readonly (readonly number[])[], options: Setup
       sources: [source],
       limits: { forTenant: () => limits },
       clock,
-      search: portableSearch,
       ...workerOptions,
     });
   return {

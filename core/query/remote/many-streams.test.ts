@@ -1,7 +1,6 @@
 /** Tests queries over ingesters whose memory has room for only one listing of their streams. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { takeFastPathUses } from "../../model/fast-paths.ts";
@@ -44,7 +43,7 @@ async function setUp(queryMib = 12) {
       .resize(budget.holder("queries").limitBytes - (queryMib << 20));
   }
   const { clock, limits } = ingesters;
-  const deps = { clock, search: portableSearch, limits: { forTenant: () => limits } };
+  const deps = { clock, limits: { forTenant: () => limits } };
   const advance = async (ms: number) => {
     for (let elapsed = 0; elapsed < ms; elapsed += 100) {
       await settle(1000);

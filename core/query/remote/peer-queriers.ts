@@ -115,7 +115,7 @@ async function* encodeShare({
   }
 }
 
-export interface ShareServerDeps extends Pick<PushdownOptions, "workers" | "search" | "clock"> {
+export interface ShareServerDeps extends Pick<PushdownOptions, "workers" | "clock"> {
   readonly buckets: Buckets;
   readonly limits: LimitsProvider;
   readonly queryMemory: QueryMemory;

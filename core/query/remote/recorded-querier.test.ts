@@ -15,7 +15,6 @@ import type { MessageOf } from "../../cluster/rpc/message.ts";
 import { FRONTEND, SCHEDULER } from "../../cluster/rpc/methods.ts";
 import { TYPED_RESPONSE } from "../../cluster/rpc/query-range.ts";
 import { IngesterSource } from "../../ingest/ingester/source.ts";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { checkTenant, SINGLE_TENANT } from "../../model/tenant.ts";
@@ -103,7 +102,7 @@ async function startQuerier(isDeleted = (_app: string, _line: string) => false) 
   }
   const limits = { forTenant: () => ({ ...DEFAULT_LIMITS, volumeEnabled: true }) };
   const sources = [new IngesterSource(ingester)];
-  const query = new Querier({ sources, limits, clock, search: portableSearch });
+  const query = new Querier({ sources, limits, clock });
   const settings = { ...DEFAULT_HTTP_SETTINGS, authEnabled: true, multiTenantQueries: true };
   const app = createHttpApp(testServices({ query, limits, clock }), settings);
   const fetch = withGeneration(

@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PeerPool } from "../../cluster/rpc/peer-pool.ts";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
 import { parseLogQuery } from "../../logql/syntax/parse.ts";
@@ -72,7 +71,6 @@ async function tailBusyStream(query: string, ingester: "local" | "remote") {
         ? tailers.follow.bind(tailers)
         : tailIngesters({ ring, peers, clock, memory: new MemoryBudget().holder("queries") }),
     history: async () => ({ kind: "streams", streams: [] }),
-    search: portableSearch,
     clock,
     signal: new AbortController().signal,
   });

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { afterEach, test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";
-import { portableSearch as search } from "../../lib/bytes/search.ts";
 import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { Unavailable } from "../../model/errors.ts";
@@ -71,7 +70,7 @@ async function setUp(replicas: readonly Replica[], options: ReplicaOptions = {})
   const source = createClusterSource(ingesters.source, store);
   const memory = createQueryMemory(new MemoryBudget(256 << 20), clock);
   const createQuerier = (wrapped: LogSource = source) =>
-    new Querier({ sources: [wrapped], limits: { forTenant: () => limits }, clock, search, memory });
+    new Querier({ sources: [wrapped], limits: { forTenant: () => limits }, clock, memory });
   const members = ingesters.members.map(({ ingester }) => ingester);
   const pushToAll = async (entries: readonly TestEntry[]) => {
     for (const ingester of members) await push(ingester, entries, { keepsPushOrder: true });

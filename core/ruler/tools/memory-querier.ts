@@ -3,7 +3,6 @@
  * lines, held in memory, so that no server or storage is needed.
  */
 
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { labelsKey } from "../../lib/labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../lib/labels/matcher.ts";
@@ -40,7 +39,6 @@ export function createMemoryQuerier(lines: readonly InputLine[], clock: Clock): 
   const querier = new Querier({
     sources: [source],
     limits: { forTenant: () => limits },
-    search: portableSearch,
     clock,
   });
   return async (tenant, request) =>

@@ -34,7 +34,7 @@ export interface CompactorPorts extends ClusterAccess {
 }
 
 export function createCompactorRole(context: RoleContext, ports: CompactorPorts): Compactor {
-  const { config, schema, clock, random, codecs, search, logger, meter } = context;
+  const { config, schema, clock, random, codecs, logger, meter } = context;
   const { requests, appliedDeletes, holder } = ports;
   const { deletes, ...settings } = compactorSettings(config);
   const flushIngesters = createRingFlushBarrier(context, ports);
@@ -51,7 +51,6 @@ export function createCompactorRole(context: RoleContext, ports: CompactorPorts)
     clock,
     random,
     codecs,
-    search,
     logger,
     meter,
     appliedDeletes,

@@ -11,7 +11,6 @@ import type { MemoryCache } from "../../lib/cache/cache.ts";
 import type { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
 import type { Schema } from "../../model/schema.ts";
-import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -42,7 +41,6 @@ export interface RolePorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly codecs: Codecs;
-  readonly search: ByteSearch;
   readonly workers: TaskWorkers;
   readonly processMemory: ProcessMemory;
   readonly cache: MemoryCache;

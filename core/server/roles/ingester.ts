@@ -228,7 +228,7 @@ export class IngesterRole {
 
   /** Returns the gRPC handlers through which other processes call this ingester. */
   createHandlers(): RpcHandlers {
-    const { config, schema, limits, search, clock, logger } = this.#context;
+    const { config, schema, limits, clock, logger } = this.#context;
     const { workers, queryMemory: memory, partialResults } = this.#context;
     const readsStore =
       splitTargets(config.text("target")).includes("all") ||
@@ -238,7 +238,6 @@ export class IngesterRole {
       ...(replica && { getStatus: () => replica.getStatus() }),
       schema,
       limits,
-      search,
       clock,
       source: this.source,
       uploaded: this.#uploaded,

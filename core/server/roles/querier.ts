@@ -34,7 +34,7 @@ export interface QuerierPorts extends ClusterAccess {
 }
 
 export function createQuerierRole(context: RoleContext, ports: QuerierPorts): Querier {
-  const { config, schema, limits, search, clock, workers, partialResults } = context;
+  const { config, schema, limits, clock, workers, partialResults } = context;
   const { rings, peers } = ports;
   const binding = ports.ingester?.storeBinding;
   const index = binding ? withStoreCheck(ports.index, binding) : ports.index;
@@ -54,7 +54,6 @@ export function createQuerierRole(context: RoleContext, ports: QuerierPorts): Qu
     fetch: readFetchBounds(config),
     schema,
     limits,
-    search,
     clock,
     workers,
     partialResults,

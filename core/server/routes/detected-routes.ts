@@ -6,7 +6,6 @@
 
 import { type DetectedField, FieldDetector } from "../../analysis/patterns/field-detector.ts";
 import { normalizeFieldValue } from "../../analysis/patterns/field-type.ts";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { compareText } from "../../lib/bytes/text.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { quoteJson } from "../../lib/go/json-text.ts";
@@ -77,7 +76,7 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
     return await readRequest.execute(async (signal) => {
       const { result, warnings } = await run(signal);
       const pacer = new Pacer(services.clock, signal);
-      const detector = new FieldDetector({ maxFields, onlyField, pacer, search: portableSearch });
+      const detector = new FieldDetector({ maxFields, onlyField, pacer });
       // The query has released its memory, but its lines are still in use.
       const memory = services.responseMemory.createReservation();
       memory.forceReserve(resultBytes(result));

@@ -7,7 +7,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { testQuery, testServices } from "../../../fixtures/http/fakes.ts";
 import { InMemoryServer, START } from "../../../fixtures/http/in-memory-server.ts";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { Limits } from "../../model/limits.ts";
 import { hashQueryText } from "../../query/engine/limits/admission.ts";
@@ -356,7 +355,7 @@ test("a tail enforces the matcher limit", async () => {
     wait: (signal: AbortSignal) => server.clock.sleep(3_600_000, signal),
     close: () => {},
   });
-  const deps = { sources: [], follow, search: portableSearch, clock: server.clock };
+  const deps = { sources: [], follow, clock: server.clock };
   const query = new Querier({ ...deps, limits: { forTenant: getLimits } });
   const { openTail, closeMessages } = setupTails({ query, clock: server.clock }, limits);
   await openTail("a", '{app="a1"}');

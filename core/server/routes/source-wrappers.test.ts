@@ -8,7 +8,6 @@ import { createTestWithFastPaths } from "../../../fixtures/fast-paths.ts";
 import { Ingester } from "../../ingest/ingester/ingester.ts";
 import { ReplayedSource } from "../../ingest/ingester/replayed-source.ts";
 import { IngesterSource } from "../../ingest/ingester/source.ts";
-import { portableSearch as search } from "../../lib/bytes/search.ts";
 import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
 import { createLabels, labelValue } from "../../lib/labels/labels.ts";
 import type { StreamId } from "../../model/block.ts";
@@ -248,7 +247,6 @@ for (const [name, wrapper] of Object.entries(WRAPPERS)) {
           sources: [wrap(source)],
           limits: deps.limits,
           clock,
-          search,
         });
         assert.deepEqual(await runRangeQuery(querier, query), expected, `${query} on ${kind}`);
       }

@@ -18,7 +18,6 @@ import type { DeleteReceipt, DeleteRequest } from "../../model/delete-request.ts
 import { Unavailable } from "../../model/errors.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Random } from "../../ports/clock.ts";
 import type { DeleteRequests, RewrittenRequest } from "../../ports/delete-requests.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -70,7 +69,6 @@ export interface DeleteRunDeps extends MemoryDeps {
   readonly limits: LimitsProvider;
   readonly random: Random;
   readonly logger: Logger;
-  readonly search?: ByteSearch;
   /** Disables all writes. */
   readonly dryRun?: boolean;
 }
@@ -94,11 +92,10 @@ export class DeleteRun {
   private constructor(deps: DeleteRunDeps, requests: readonly DeleteRequest[]) {
     this.#deps = deps;
     this.#requests = requests;
-    const options = deps.search === undefined ? {} : { search: deps.search };
     for (const { tenant } of requests) {
       if (this.#filters.has(tenant)) continue;
       const tenantRequests = requests.filter((request) => request.tenant === tenant);
-      const filter = new DeleteFilter(tenantRequests, options);
+      const filter = new DeleteFilter(tenantRequests);
       for (const problem of filter.problems) {
         deps.logger.log("error", "delete request cannot be applied", { user: tenant, problem });
       }

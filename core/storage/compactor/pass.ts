@@ -13,7 +13,6 @@ import { Unavailable } from "../../model/errors.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
 import type { Schema } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Random } from "../../ports/clock.ts";
 import type { DeleteRequests, RewrittenRequest } from "../../ports/delete-requests.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
@@ -101,7 +100,6 @@ export interface PassOptions
    * `compactor.recover_orphans` is off.
    */
   readonly ignoresOrphans?: boolean;
-  readonly search?: ByteSearch;
   readonly preview?: RetentionOptions["preview"];
   /** Also verifies the index files that need no merging. */
   readonly verifyAllIndexes?: boolean;

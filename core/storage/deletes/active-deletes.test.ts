@@ -3,7 +3,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { DeleteRequest, UnreadableDeleteRequest } from "../../model/delete-request.ts";
 import { Unavailable } from "../../model/errors.ts";
@@ -55,7 +54,7 @@ function setUp() {
     listUnreadable: () => store.unreadable,
   };
   const deps = { requests, limits, clock: ownClock, logger: NOOP_LOGGER, meter: NOOP_METER };
-  return { store, clock, ownClock, active: new ActiveDeletes({ ...deps, search: portableSearch }) };
+  return { store, clock, ownClock, active: new ActiveDeletes({ ...deps }) };
 }
 
 test("getFilter() is undefined for tenants without requests, and for those that may not delete", async () => {

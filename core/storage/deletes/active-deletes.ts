@@ -8,7 +8,6 @@ import { utf8 } from "../../lib/bytes/text.ts";
 import type { DeleteRequest, UnreadableDeleteRequest } from "../../model/delete-request.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { DeleteRequests } from "../../ports/delete-requests.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -24,7 +23,6 @@ export interface ActiveDeletesDeps {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly meter: Meter;
-  readonly search: ByteSearch;
   /** `ingester.chunk_retain_period`: how long ingesters keep serving flushed chunks. */
   readonly retainMs?: number;
 }
@@ -211,8 +209,8 @@ export class ActiveDeletes implements DeleteFilters {
   }
 
   #compile({ requests }: TenantFilter): DeleteFilter {
-    const { search, logger } = this.#deps;
-    const filter = new DeleteFilter(requests, { search });
+    const { logger } = this.#deps;
+    const filter = new DeleteFilter(requests);
     for (const err of filter.problems)
       logger.log("error", "delete request is not applied", { err });
     return filter;

@@ -15,7 +15,6 @@ import type { Block } from "../../model/block.ts";
 import { wrapLine } from "../../model/build-block.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
-import type { ByteSearch } from "../../ports/byte-search.ts";
 
 export class CompiledQuery {
   /** True if the query has no pipeline, so the selector alone decides. */
@@ -25,7 +24,7 @@ export class CompiledQuery {
   readonly #runner: StageRunner | undefined;
 
   /** Throws BadRequest unless this is a log query that evaluates each line independently. */
-  constructor(query: string, search: ByteSearch) {
+  constructor(query: string) {
     const { matchers, stages } = withLiteralEmptyRegexes(parseLogQuery(query));
     const { stages: lineStages, tail } = splitTail(stages);
     if (tail.length > 0) throw new BadRequest(`${tail[0]!.kind} looks at more than one line`);
@@ -34,7 +33,7 @@ export class CompiledQuery {
     this.matchesAllLines = lineStages.length === 0;
     this.#runner = this.matchesAllLines
       ? undefined
-      : new StageRunner(new NameTable(), lineStages, logHints(lineStages), { search });
+      : new StageRunner(new NameTable(), lineStages, logHints(lineStages), {});
   }
 
   /** Whether the query's stream selector matches the labels. */

@@ -7,14 +7,12 @@
  * the previous one ends, so the parts leave no gap.
  */
 
-import { portableSearch } from "../../lib/bytes/search.ts";
 import type { Block } from "../../model/block.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { msToNs } from "../../model/time.ts";
-import type { ByteSearch } from "../../ports/byte-search.ts";
 import { rowsWithin } from "../chunk/merge.ts";
 import { pickRows } from "../chunk/sort.ts";
 import { CompiledQuery, type RowMatcher } from "./compiled-query.ts";
@@ -42,15 +40,14 @@ export class DeleteFilter {
   readonly requests: readonly DeleteRequest[];
   readonly #compiled: readonly CompiledRequest[];
 
-  constructor(requests: readonly DeleteRequest[], options: { search?: ByteSearch } = {}) {
-    const search = options.search ?? portableSearch;
+  constructor(requests: readonly DeleteRequest[]) {
     // The parts of a request share one compiled query.
     const queries = new Map<string, CompiledQuery | string>();
     const compiled: CompiledRequest[] = [];
     const problems: string[] = [];
     const invalidRequests: DeleteRequest[] = [];
     for (const request of requests) {
-      const query = queries.get(request.query) ?? compile(request.query, search);
+      const query = queries.get(request.query) ?? compile(request.query);
       queries.set(request.query, query);
       // A string is the error message of a query that did not compile.
       if (typeof query === "string") {
@@ -178,9 +175,9 @@ function dropRows(block: Block, deleted: Uint8Array, total: number): Block {
 }
 
 /** Returns the compiled query or an error message. */
-function compile(query: string, search: ByteSearch): CompiledQuery | string {
+function compile(query: string): CompiledQuery | string {
   try {
-    return new CompiledQuery(query, search);
+    return new CompiledQuery(query);
   } catch (error) {
     if (error instanceof BadRequest) return error.message;
     throw error;

@@ -8,7 +8,6 @@ import * as fc from "fast-check";
 import { Ingester } from "../../ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../ingest/ingester/settings.ts";
 import { IngesterSource } from "../../ingest/ingester/source.ts";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { blockOf } from "../../logql/stages/testing/blocks.ts";
@@ -121,7 +120,6 @@ async function createQuerier(
     sources: deleteRules.length === 0 ? sources : sources.map(withFilter),
     limits: LIMITS,
     clock,
-    search: portableSearch,
   });
 }
 

@@ -3,7 +3,6 @@
  * parts small enough for one compactor run.
  */
 import { fnv1 } from "../../lib/bytes/fnv1.ts";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { parseGoDuration, printGoDuration } from "../../lib/go/duration.ts";
 import { parseRfc3339 } from "../../lib/go/rfc3339.ts";
@@ -67,7 +66,7 @@ function checkQuery(query: string): void {
   if (query === "") throw new BadRequest("query not set");
   try {
     // The query is compiled only to validate it.
-    new CompiledQuery(query, portableSearch);
+    new CompiledQuery(query);
   } catch (error) {
     if (error instanceof BadRequest) {
       throw new BadRequest("invalid query expression", { cause: error });

@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { InMemoryServer, START } from "../../../fixtures/http/in-memory-server.ts";
 import { rounds } from "../../../fixtures/rounds.ts";
-import { portableSearch } from "../../lib/bytes/search.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
@@ -51,7 +50,7 @@ async function queryAllLines(
     indexPrefix: "index/",
     uploader: "u",
   });
-  const querier = new Querier({ sources: [bucket.source], limits, clock, search: portableSearch });
+  const querier = new Querier({ sources: [bucket.source], limits, clock });
   const result = querier.lines(
     [SINGLE_TENANT],
     {

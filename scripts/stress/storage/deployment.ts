@@ -6,7 +6,6 @@ import { Config } from "../../../core/config/config.ts";
 import type { Value } from "../../../core/config/value.ts";
 import type { Ingester } from "../../../core/ingest/ingester/ingester.ts";
 import type { IngesterLifecycle } from "../../../core/ingest/ingester/lifecycle.ts";
-import { portableSearch as search } from "../../../core/lib/bytes/search.ts";
 import { DEFAULT_LIMITS } from "../../../core/model/default-limits.ts";
 import type { Limits, LimitsProvider } from "../../../core/model/limits.ts";
 import { getOrInsert } from "../../../core/model/maps.ts";
@@ -218,7 +217,6 @@ function openCommandContext(
   const deps = {
     clock,
     logger,
-    search,
     objects,
     codecs: CODECS,
     schema,
@@ -398,7 +396,6 @@ export class Deployment {
       meter,
       codecs,
       schema,
-      search,
       holder: context.id,
       scratchDisk: process.scratchDisk(),
       random: this.#env.random,

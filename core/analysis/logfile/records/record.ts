@@ -3,7 +3,6 @@
  * prefixed. The line itself stays as it is, for text filters and for output.
  */
 
-import { portableSearch } from "../../../lib/bytes/search.ts";
 import { fromUtf8 } from "../../../lib/bytes/text.ts";
 import {
   isJson,
@@ -299,11 +298,7 @@ function listTextFields(message: string): string[] {
     : [];
   if (!looksLikeObject(message)) return [printFields(pairs)];
   // As in a JSON line, the fields before a fault such as `NaN` count.
-  const [labels = []] = runOnSample(
-    PARSE_JSON,
-    [{ time: 0n, line: message, labels: [] }],
-    portableSearch,
-  );
+  const [labels = []] = runOnSample(PARSE_JSON, [{ time: 0n, line: message, labels: [] }]);
   return [printFields([...labels.filter(([name]) => !name.startsWith("__error")), ...pairs])];
 }
 

@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { CODECS } from "../../../../fixtures/machine.ts";
 import { pushStream, type RowTuple, toRowTuples } from "../../../../fixtures/push/rows.ts";
-import { portableSearch } from "../../../lib/bytes/search.ts";
 import { MemoryBudget } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
@@ -66,7 +65,7 @@ export class Testbed {
     });
     this.lifecycle = new IngesterLifecycle(this.ingester, bucket, disk, identity);
     const sources = [new IngesterSource(this.ingester), bucket.source];
-    this.#querier = new Querier({ sources, limits, clock, search: portableSearch });
+    this.#querier = new Querier({ sources, limits, clock });
     await this.lifecycle.start();
     await this.wait(0);
     return this;

@@ -1,7 +1,6 @@
 /** Tests how much of a very large range is decoded for a sample. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableSearch } from "../../../lib/bytes/search.ts";
 import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { createLabels } from "../../../lib/labels/labels.ts";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
@@ -81,7 +80,6 @@ async function drawSample(
     [{ startMs: 0, endMs: END_MS, stride, maySkipBlocks }],
     {
       scanner,
-      search: portableSearch,
       clock: createStoppedClock(0n),
       memory: unlimitedMemory(),
       stats: newScanStats(),

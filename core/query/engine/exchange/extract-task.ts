@@ -24,7 +24,7 @@ export async function runExtractTask(
   const { stats, codecs } = context;
   const pacer = new Pacer(context.clock, context.signal);
   const decoder = new BlockDecoder(context, []);
-  const extractor = new Extractor(getExtractKernel()!, steps, context.search);
+  const extractor = new Extractor(getExtractKernel()!, steps);
   const columns: ExtractedColumns[] = extractor.createColumns(rowCounts.reduce((a, b) => a + b, 0));
   const batch: Lines[] = [];
   let batchBytes = 0;

@@ -46,7 +46,7 @@ import {
 import { runTextTask } from "./text-task.ts";
 
 /** What a task needs from its thread. */
-export interface TaskDeps extends Pick<ScanContext, "search" | "clock"> {
+export interface TaskDeps extends Pick<ScanContext, "clock"> {
   readonly codecs: Codecs;
   /** Requests a garbage collection on the worker thread. */
   readonly collect?: () => void;
@@ -175,7 +175,7 @@ function createTaskSpans(
   streams: readonly TaskStream[],
   { from, through }: Pick<ScanWindow, "from" | "through">,
   { codecs: blockCodecs }: BlockDecoder,
-  { codecs, search, stats }: TaskContext,
+  { codecs, stats }: TaskContext,
 ): StreamSpans[] {
   const filters = new Map<readonly DeleteRequest[], DeleteFilter>();
   const select = { from, through, stats };
@@ -188,7 +188,7 @@ function createTaskSpans(
     const span: Span = { kind: "memory", minTime, maxTime, isFilling, bytes: 0, open };
     const { deletes = [] } = data;
     if (deletes.length === 0) return [span];
-    if (!filters.has(deletes)) filters.set(deletes, new DeleteFilter(deletes, { search }));
+    if (!filters.has(deletes)) filters.set(deletes, new DeleteFilter(deletes));
     const streamDeletes = filters.get(deletes)!.forStream(labels, from, through - 1n);
     return streamDeletes === undefined
       ? [span]

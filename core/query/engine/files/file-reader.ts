@@ -6,12 +6,12 @@
 import type { LineBounds, Rows } from "../../../analysis/logfile/line-splitter.ts";
 import type { LineTimestamper } from "../../../analysis/logfile/line-timestamper.ts";
 import type { LogReader } from "../../../analysis/logfile/log-reader.ts";
+import { searchBytes } from "../../../lib/bytes/search.ts";
 import { utf8 } from "../../../lib/bytes/text.ts";
 import { compileMatcher, matchesAll } from "../../../lib/labels/matcher.ts";
 import { COLOUR_STARTS } from "../../../lib/log-format/unwrap.ts";
 import type { Block, StreamId } from "../../../model/block.ts";
 import type { Matcher } from "../../../model/matcher.ts";
-import type { ByteSearch } from "../../../ports/byte-search.ts";
 
 /** A log file, presented to queries as one stream. */
 export interface FileStream {
@@ -98,9 +98,9 @@ export function sumBytes(files: readonly FileStream[]): number {
 const COLOUR_NEEDLES = COLOUR_STARTS.map(utf8);
 
 /** Whether the text may contain colour codes. Their first bytes are rare, and fastest to find. */
-export function hasColours(text: Uint8Array, search: ByteSearch): boolean {
+export function hasColours(text: Uint8Array): boolean {
   return COLOUR_NEEDLES.some((needle) => {
-    const first = search.indexOf(text, needle.subarray(0, 1), 0);
-    return first >= 0 && search.indexOf(text, needle, first) >= 0;
+    const first = searchBytes(text, needle.subarray(0, 1), 0);
+    return first >= 0 && searchBytes(text, needle, first) >= 0;
   });
 }

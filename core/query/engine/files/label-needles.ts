@@ -8,7 +8,6 @@ import { escapeRegex } from "../../../lib/text/escape-regex.ts";
 import { compileNeedleSearch, type NeedleSearch } from "../../../logql/stages/needle-search.ts";
 import type { Labels } from "../../../model/labels.ts";
 import { ANY_METADATA } from "../../../model/matcher.ts";
-import type { ByteSearch } from "../../../ports/byte-search.ts";
 import { sourceNames } from "../plan/label-usage.ts";
 import { combineForStream, type LabelPredicate, type Predicate } from "../plan/predicate.ts";
 
@@ -16,14 +15,13 @@ import { combineForStream, type LabelPredicate, type Predicate } from "../plan/p
 export function compileLabelNeedles(
   predicates: readonly LabelPredicate[],
   labels: Labels,
-  search: ByteSearch,
 ): NeedleSearch | undefined {
   const outsideText = [...LINE_LABELS, ...labels.map(([name]) => name)];
   const predicate = combineForStream(predicates, (name) =>
     sourceNames(name).some((source) => outsideText.includes(source)),
   );
   const alternatives = listRegexes(predicate)?.map((match) => ({ match, ip: false }));
-  return alternatives?.length ? compileNeedleSearch("|~", alternatives, search) : undefined;
+  return alternatives?.length ? compileNeedleSearch("|~", alternatives) : undefined;
 }
 
 /** Returns regexes of which every line that meets the predicate matches one. */

@@ -7,7 +7,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
 import { LineTimestamper } from "../../../analysis/logfile/line-timestamper.ts";
-import { portableSearch } from "../../../lib/bytes/search.ts";
 import { utf8 } from "../../../lib/bytes/text.ts";
 import { compileSearch } from "../../../logql/search/translate.ts";
 import { compilePipeline } from "../../../logql/stages/pipeline.ts";
@@ -25,7 +24,6 @@ import { LineSelector } from "./line-selector.ts";
 
 test("LineSelector keeps every line that the full pipeline matches, and its exact counts agree", () => {
   const random = new Random(3);
-  const search = { ...portableSearch, latin1: (text: Uint8Array) => String.fromCharCode(...text) };
   const stream = streamOf({ app: "x" });
   const timestamper = LineTimestamper.create({ zone: "UTC", referenceSeconds: 0 });
   const blocks = Array.from({ length: 3 }, () => {
@@ -46,8 +44,8 @@ test("LineSelector keeps every line that the full pipeline matches, and its exac
   ].map((words) => compileSearch({ logql: "", words }));
   for (const query of [...JSON_PIPELINES, ...searches]) {
     const log = parseLogQuery(`{app="x"} ${query}`);
-    const pipeline = compilePipeline(log, { search }).forStream(stream);
-    const selector = new LineSelector(planLogScan(log), search);
+    const pipeline = compilePipeline(log).forStream(stream);
+    const selector = new LineSelector(planLogScan(log));
     for (const block of blocks) {
       const { rows } = pipeline.run(block, { first: 0, end: block.rows });
       const bounds = new LineBounds();
@@ -68,7 +66,7 @@ test("LineSelector keeps every line that the full pipeline matches, and its exac
 test("the error for an invalid regex names the stage that contains it", () => {
   for (const stages of ['|~ "("', '| detected_level="error" |~ "("']) {
     const consumer = planLogScan(parseLogQuery(`{app="x"} ${stages}`));
-    assert.throws(() => new LineSelector(consumer, portableSearch), /stage '\|~ "\("'/);
+    assert.throws(() => new LineSelector(consumer), /stage '\|~ "\("'/);
   }
 });
 
@@ -78,7 +76,7 @@ test("counting a literal agrees with searching each line separately", () => {
     Array.from({ length }, () => random.pick(letters)).join("");
   const count = (pattern: string, text: string) => {
     const consumer = planLogScan(parseLogQuery(`{app="x"} |~ \`${pattern}\``));
-    const selector = new LineSelector(consumer, portableSearch);
+    const selector = new LineSelector(consumer);
     const bounds = new LineBounds();
     selector.select(utf8(text), bounds, streamOf({ app: "x" }));
     return bounds.count;

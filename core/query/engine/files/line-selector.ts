@@ -22,7 +22,6 @@ import type { Stage } from "../../../logql/syntax/ast-stages.ts";
 import type { Block, StreamId } from "../../../model/block.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import type { Labels } from "../../../model/labels.ts";
-import type { ByteSearch } from "../../../ports/byte-search.ts";
 import { createRowSelector, type RowSelector } from "../operators/text/block-pipeline.ts";
 import { hasName, labelUsage, readsError, usedFields } from "../plan/label-usage.ts";
 import type { LogConsumer } from "../plan/physical.ts";
@@ -58,9 +57,9 @@ export class LineSelector {
   #baseLabels: BaseLabels | undefined;
   #buffersLeftWithoutKernel = 0;
 
-  constructor({ log, searches, labelPredicates }: LogConsumer, search: ByteSearch) {
+  constructor({ log, searches, labelPredicates }: LogConsumer) {
     // Validates all stages first, so that an error names its stage.
-    compilePipeline(log, { search });
+    compilePipeline(log);
     const allStages = splitTail(log.stages).stages;
     // A parser may evaluate a later filter early, which can set `__error__`. If only part of the
     // pipeline runs here, it must therefore end before the first stage that reads `__error__`.
@@ -70,18 +69,16 @@ export class LineSelector {
     const stages = leading.slice(0, leading.findLastIndex(({ kind }) => TRAITS[kind].isFilter) + 1);
     const hints = logHints(stages, usedFields(stages, testedLabels(stages)));
     this.isExact = leading.length === log.stages.length;
-    this.#runner = new StageRunner(new NameTable(), stages, hints, { search });
-    this.#needles = findRarestNeedles(stages, search);
+    this.#runner = new StageRunner(new NameTable(), stages, hints, {});
+    this.#needles = findRarestNeedles(stages);
     this.#needlesDecide = stages.length === 1 && this.#needles?.isExact === true;
-    this.#prefilter = compilePrefilter(searches, search);
+    this.#prefilter = compilePrefilter(searches);
     this.#earlySelectors = listEarlyPipelines(stages)
-      .flatMap((stages) => createRowSelector({ ...log, stages }, { search }) ?? [])
+      .flatMap((stages) => createRowSelector({ ...log, stages }, {}) ?? [])
       .map(pauseWhileUseless);
-    this.#selectRows = createRowSelector({ ...log, stages }, { search });
+    this.#selectRows = createRowSelector({ ...log, stages }, {});
     this.#compileLabelNeedles = (labels) =>
-      this.#prefilter === undefined
-        ? compileLabelNeedles(labelPredicates, labels, search)
-        : undefined;
+      this.#prefilter === undefined ? compileLabelNeedles(labelPredicates, labels) : undefined;
   }
 
   /**
@@ -177,13 +174,10 @@ function pauseWhileUseless(select: RowSelector): RowSelector {
 }
 
 /** Returns the most selective search among the line filters that are not negated. */
-function findRarestNeedles(
-  stages: readonly LokiStage[],
-  search: ByteSearch,
-): NeedleSearch | undefined {
+function findRarestNeedles(stages: readonly LokiStage[]): NeedleSearch | undefined {
   return splitLineFilters(stages)
     .filters.filter(({ op }) => op.startsWith("|"))
-    .flatMap((filter) => compileNeedleSearch(filter.op, getAlternatives(filter), search) ?? [])
+    .flatMap((filter) => compileNeedleSearch(filter.op, getAlternatives(filter)) ?? [])
     .sort((a, b) => b.rarity - a.rarity)[0];
 }
 

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
-import { portableSearch as search } from "../../../lib/bytes/search.ts";
 import { utf8 } from "../../../lib/bytes/text.ts";
 import { streamOf } from "../../../logql/stages/testing/blocks.ts";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
@@ -36,7 +35,6 @@ async function countTasks(handler: SelectWorker, bufferMs: number): Promise<numb
   };
   const consumer = planLogScan(parseLogQuery('{app="x"} | json | status >= 500'));
   const selector = new ParallelSelector(consumer, {
-    search,
     clock,
     worker,
     inputBytes: BUFFERS * text.length,
@@ -56,8 +54,8 @@ async function countTasks(handler: SelectWorker, bufferMs: number): Promise<numb
 }
 
 test("a slow search is shared with the worker, and a fast one is not", async () => {
-  assert.ok((await countTasks(createSelectHandler(search), 1000)) > 2);
-  assert.equal(await countTasks(createSelectHandler(search), 1), 0);
+  assert.ok((await countTasks(createSelectHandler(), 1000)) > 2);
+  assert.equal(await countTasks(createSelectHandler(), 1), 0);
 });
 
 test("the calling thread takes over from a worker that fails, stalls or cannot start", async () => {

@@ -8,7 +8,6 @@ import { LineBounds, type Rows } from "../../../analysis/logfile/line-splitter.t
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import type { StreamId } from "../../../model/block.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
-import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import { type LogConsumer, planLogScan } from "../plan/physical.ts";
 import { LineSelector } from "./line-selector.ts";
@@ -26,7 +25,6 @@ export interface SelectTask {
 export type SelectWorker = (task: SelectTask) => Promise<Rows | undefined>;
 
 export interface ParallelSelectorOptions {
-  readonly search: ByteSearch;
   readonly clock: Pick<Clock, "ticksMs" | "sleep">;
   readonly worker: SelectWorker | undefined;
   /** The size of all files, as far as it is known. */
@@ -57,7 +55,7 @@ export class ParallelSelector {
   #minMsPerByte = Number.POSITIVE_INFINITY;
 
   constructor(consumer: LogConsumer, options: ParallelSelectorOptions) {
-    this.local = new LineSelector(consumer, options.search);
+    this.local = new LineSelector(consumer);
     this.log = consumer.log;
     this.#options = options;
   }
@@ -117,12 +115,12 @@ export class ParallelSelector {
 }
 
 /** Creates the function that the worker thread runs for each task. */
-export function createSelectHandler(search: ByteSearch): SelectWorker {
+export function createSelectHandler(): SelectWorker {
   const bounds = new LineBounds();
   let compiled: { queryId: number; selector: LineSelector } | undefined;
   return async ({ queryId, log, stream, text }) => {
     if (compiled?.queryId !== queryId)
-      compiled = { queryId, selector: new LineSelector(planLogScan(log), search) };
+      compiled = { queryId, selector: new LineSelector(planLogScan(log)) };
     compiled.selector.select(text, bounds, stream);
     const { starts, ends, count } = bounds;
     return { starts: starts.slice(0, count), ends: ends.slice(0, count), count };

@@ -6,9 +6,9 @@
  */
 
 import type { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
+import { decodeLatin1, searchBytes } from "../../../lib/bytes/search.ts";
 import { utf8 } from "../../../lib/bytes/text.ts";
 import { type BytePattern, compileBytePattern } from "../../../lib/regex/byte-pattern.ts";
-import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { LineSearch, LiteralSet } from "../plan/predicate.ts";
 
 /** Fills `bounds` with the start and end offsets of the candidate lines in `text`, in order. */
@@ -30,21 +30,18 @@ const REGEX_FALLBACK_BUFFERS = 32;
  * Builds a prefilter from the first usable set of literals and the first usable regex. Returns
  * undefined if there is neither.
  */
-export function compilePrefilter(
-  searches: readonly LineSearch[],
-  search: ByteSearch,
-): Prefilter | undefined {
+export function compilePrefilter(searches: readonly LineSearch[]): Prefilter | undefined {
   let byLiterals: Prefilter | undefined;
   let byRegex: Prefilter | undefined;
   for (const planned of searches) {
     if (planned.kind === "regex") {
       const pattern = byRegex ? undefined : compileBytePattern(planned.pattern);
-      if (pattern) byRegex = createRegexPrefilter(pattern, search.latin1);
+      if (pattern) byRegex = createRegexPrefilter(pattern);
       continue;
     }
     const { literals } = planned;
     if (literals.length > 0 && literals.length <= MAX_LITERALS && !literals.some(isUnsearchable))
-      byLiterals ??= createLiteralPrefilter(literals, search);
+      byLiterals ??= createLiteralPrefilter(literals);
   }
   return byLiterals && byRegex ? preferLiterals(byLiterals, byRegex) : (byLiterals ?? byRegex);
 }
@@ -67,12 +64,12 @@ export function hasManyCandidates(text: Uint8Array, bounds: LineBounds): boolean
   return bounds.count * CANDIDATE_COST_BYTES > text.length;
 }
 
-function createLiteralPrefilter(texts: LiteralSet, search: ByteSearch): Prefilter {
+function createLiteralPrefilter(texts: LiteralSet): Prefilter {
   const needles = texts.map(utf8);
   return (text, bounds) => {
     bounds.count = 0;
     // The next occurrence of each literal, or -1 if it has no more.
-    const nextOffsets = needles.map((needle) => search.indexOf(text, needle, 0));
+    const nextOffsets = needles.map((needle) => searchBytes(text, needle, 0));
     for (;;) {
       let hit = -1;
       for (const offset of nextOffsets) if (offset >= 0 && (hit < 0 || offset < hit)) hit = offset;
@@ -82,7 +79,7 @@ function createLiteralPrefilter(texts: LiteralSet, search: ByteSearch): Prefilte
       for (let index = 0; index < nextOffsets.length; index++) {
         const cachedOffset = nextOffsets[index]!;
         if (cachedOffset >= 0 && cachedOffset <= lineEnd)
-          nextOffsets[index] = search.indexOf(text, needles[index]!, lineEnd);
+          nextOffsets[index] = searchBytes(text, needles[index]!, lineEnd);
       }
     }
   };
@@ -97,10 +94,7 @@ const WINDOW_CHARS = 1 << 16;
  * Searches with a native regex. A line too long to search safely is accepted as a candidate without
  * a search.
  */
-function createRegexPrefilter(
-  { source, maxLineBytes }: BytePattern,
-  latin1: (bytes: Uint8Array) => string,
-): Prefilter {
+function createRegexPrefilter({ source, maxLineBytes }: BytePattern): Prefilter {
   const regex = new RegExp(source, "gm");
   return (text, bounds) => {
     bounds.count = 0;
@@ -109,7 +103,7 @@ function createRegexPrefilter(
       const end = text.indexOf(NEWLINE, from + WINDOW_CHARS) + 1 || text.length;
       const window = text.subarray(from, end);
       const longLine = findLongLine(window, maxLineBytes);
-      const chars = latin1(window.subarray(0, longLine));
+      const chars = decodeLatin1(window.subarray(0, longLine));
       regex.lastIndex = 0;
       // A match is never empty and never spans a newline, so its last byte is in the line.
       while (regex.test(chars))

@@ -5,6 +5,7 @@
 
 import { SAVED_LINE_LABEL } from "../../../analysis/logfile/line-labels.ts";
 import type { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
+import { searchBytes } from "../../../lib/bytes/search.ts";
 import { utf8 } from "../../../lib/bytes/text.ts";
 import { findSelectedLabel, printsLine } from "../../../lib/template/template.ts";
 import { compilePipeline } from "../../../logql/stages/pipeline.ts";
@@ -12,7 +13,6 @@ import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import type { Stage } from "../../../logql/syntax/ast-stages.ts";
 import type { StreamId } from "../../../model/block.ts";
 import { getOrInsert } from "../../../model/maps.ts";
-import type { ByteSearch } from "../../../ports/byte-search.ts";
 import { planLogScan } from "../plan/physical.ts";
 import { ONE_GROUP } from "../plan/scans.ts";
 import { ParallelSelector, type ParallelSelectorOptions } from "./parallel-selector.ts";
@@ -51,8 +51,8 @@ function restoresLine(stage: Stage): boolean {
   return selection?.label === SAVED_LINE_LABEL && !selection.hasFallback;
 }
 
-export function mayHaveJson(text: Uint8Array, search: ByteSearch): boolean {
-  return search.indexOf(text, BRACE, 0) >= 0;
+export function mayHaveJson(text: Uint8Array): boolean {
+  return searchBytes(text, BRACE, 0) >= 0;
 }
 
 /** If the query is such a search, returns an exact selector whose query replaces it on that text. */
@@ -86,7 +86,7 @@ export function createExactSelector(
   let withJson: ExactSelector | undefined;
   return {
     select(text, bounds, stream) {
-      if (!mayHaveJson(text, options.search)) return withoutJson.select(text, bounds, stream);
+      if (!mayHaveJson(text)) return withoutJson.select(text, bounds, stream);
       withJson ??= createSelectorWithJson(log, options);
       return withJson.select(text, bounds, stream);
     },
@@ -94,14 +94,13 @@ export function createExactSelector(
 }
 
 function createSelectorWithJson(log: LogExpr, options: ParallelSelectorOptions): ExactSelector {
-  const { search } = options;
   const leading = new ParallelSelector(planLogScan(log), options);
-  const pipeline = compilePipeline(log, { search, output: ONE_GROUP });
+  const pipeline = compilePipeline(log, { output: ONE_GROUP });
   const byFields = new Map<StreamId, RecordSelector | undefined>();
   return {
     async select(text: Uint8Array, bounds: LineBounds, stream: StreamId) {
       await leading.select(text, bounds, stream);
-      const create = () => createRecordSelector(leading.log, undefined, stream, search);
+      const create = () => createRecordSelector(leading.log, undefined, stream);
       getOrInsert(byFields, stream, create)?.(text, bounds);
       const { starts, ends, count } = bounds;
       const block = { rows: count, times: new BigInt64Array(count), text, starts, ends };

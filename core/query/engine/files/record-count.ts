@@ -9,7 +9,6 @@ import type { RecordFormat } from "../../../analysis/logfile/records/record.ts";
 import { compilePipeline } from "../../../logql/stages/pipeline.ts";
 import { isExtensionStage } from "../../../logql/stages/reorder.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
-import type { ByteSearch } from "../../../ports/byte-search.ts";
 import { readsClock } from "../plan/label-usage.ts";
 import { planLogScan } from "../plan/physical.ts";
 import { ONE_GROUP } from "../plan/scans.ts";
@@ -20,14 +19,13 @@ import { createRecordSelector, type RecordSelector, readsRecords } from "./recor
 /** Returns undefined unless the query reads records, and needs neither their times nor their order. */
 export function createRecordCounter(
   query: LogExpr,
-  search: ByteSearch,
 ): ((file: FileStream) => Promise<number>) | undefined {
   const needsTimes = query.stages.some((stage) => isExtensionStage(stage) || readsClock(stage));
   if (!readsRecords(query) || needsTimes) return undefined;
   const consumer = planLogScan(query);
   const { log } = consumer;
-  const leading = new LineSelector(consumer, search);
-  const pipeline = compilePipeline(log, { search, output: ONE_GROUP });
+  const leading = new LineSelector(consumer);
+  const pipeline = compilePipeline(log, { output: ONE_GROUP });
   const bounds = new LineBounds();
   return async (file) => {
     const { stream } = file;
@@ -51,7 +49,7 @@ export function createRecordCounter(
         if (byFields === undefined || byFields.format !== format)
           byFields = {
             format,
-            select: createRecordSelector(log, format, stream, search, addMatches),
+            select: createRecordSelector(log, format, stream, addMatches),
           };
         byFields.select?.(text, bounds);
       }

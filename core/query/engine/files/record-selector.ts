@@ -22,7 +22,6 @@ import { TRAITS } from "../../../logql/stages/traits.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import type { Stage } from "../../../logql/syntax/ast-stages.ts";
 import type { StreamId } from "../../../model/block.ts";
-import type { ByteSearch } from "../../../ports/byte-search.ts";
 import { comparedName, labelUsage } from "../plan/label-usage.ts";
 import { planLogScan } from "../plan/physical.ts";
 import { hasColours } from "./file-reader.ts";
@@ -56,7 +55,6 @@ export function createRecordSelector(
   log: LogExpr,
   format: RecordFormat | undefined,
   stream: StreamId,
-  search: ByteSearch,
   onMatches?: (count: number) => void,
 ): RecordSelector | undefined {
   const { before, after } = splitAtFields(log.stages);
@@ -69,7 +67,7 @@ export function createRecordSelector(
     .some(({ kind }) => TRAITS[kind].isFilter);
   const sufficient =
     onMatches && !hasOtherFilters ? listSufficientFilters(after, outside) : undefined;
-  const compile = (...stages: Stage[]) => new LineSelector(planLogScan({ ...log, stages }), search);
+  const compile = (...stages: Stage[]) => new LineSelector(planLogScan({ ...log, stages }));
   const lines = new FieldLines(format, new Set(listTestedLabels(filters.concat(sufficient ?? []))));
   const byValue = compile(PARSE_JSON, DROP_ERRORS, ...filters);
   const matching = sufficient && compile(PARSE_JSON, DROP_ERRORS, ...requireValues(sufficient));
@@ -120,7 +118,7 @@ export function createRecordSelector(
     selectByValue,
   ];
   return (text, bounds) => {
-    if (hasColours(text, search)) return undefined;
+    if (hasColours(text)) return undefined;
     return selectors.reduce((earlier: Uint32Array | undefined, select) => {
       const rows = select(text, bounds);
       return earlier && rows ? rows.map((row) => earlier[row]!) : (rows ?? earlier);

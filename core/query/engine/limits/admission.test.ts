@@ -9,7 +9,6 @@ import {
   START,
   type TestLine,
 } from "../../../../fixtures/http/in-memory-server.ts";
-import { portableSearch } from "../../../lib/bytes/search.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import { LimitExceeded } from "../../../model/errors.ts";
 import type { Limits } from "../../../model/limits.ts";
@@ -295,7 +294,6 @@ test("query_timeout ends a query that takes too long by the clock", async () => 
     sources: [{ ...EMPTY_SOURCE, streams: () => clock.sleep(6000).then(() => []) }],
     limits: { forTenant: () => ({ ...DEFAULT_LIMITS, queryTimeoutMs: 5000 }) },
     clock,
-    search: portableSearch,
   });
   const { signal } = new AbortController();
   for (const query of ['{app="a"}', 'rate({app="a"}[1m])']) {

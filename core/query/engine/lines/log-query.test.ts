@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableSearch } from "../../../lib/bytes/search.ts";
 import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { fingerprint } from "../../../lib/labels/fingerprint.ts";
 import { createLabels, labelValue } from "../../../lib/labels/labels.ts";
@@ -66,7 +65,6 @@ function generateCase(seed: number, { timestampCount }: { timestampCount: number
   const context = () => ({
     // Each block has a random number of rows.
     scanner: new MemoryScanner(entries, { blockRows: () => random.int(1, 12) }),
-    search: portableSearch,
     clock,
     stats: newScanStats(),
     memory: unlimitedMemory(),

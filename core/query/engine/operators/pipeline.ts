@@ -31,10 +31,10 @@ export class LinePipeline {
 
   /** With `output`, the rows may lack the labels that it does not keep. */
   constructor(log: LogExpr, context: PipelineContext, output?: Grouping) {
-    const { search, clock, signal } = context;
+    const { clock, signal } = context;
     const markDropped = createRowFilter(log, context);
     const now = () => clock.now();
-    this.#pipeline = compilePipeline(log, { search, now, output, categorize: true, markDropped });
+    this.#pipeline = compilePipeline(log, { now, output, categorize: true, markDropped });
     this.#slicer = new TimeSlicer(clock, signal);
     this.globalStages = this.#pipeline.tail;
   }
@@ -64,13 +64,13 @@ export class SamplePipeline {
 
   constructor(
     aggregation: RangeAggregation,
-    { search, clock, signal }: PipelineContext,
+    { clock, signal }: PipelineContext,
     options: Pick<
       ExtractorOptions,
       "isInWindow" | "keepsFailures" | "output" | "metadataNames" | "usedFields" | "precompute"
     >,
   ) {
-    this.#extractor = compileExtractor(aggregation, { ...options, search, now: () => clock.now() });
+    this.#extractor = compileExtractor(aggregation, { ...options, now: () => clock.now() });
     this.#slicer = new TimeSlicer(clock, signal);
   }
 

@@ -6,7 +6,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
-import { portableSearch } from "../../../lib/bytes/search.ts";
 import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { createLabels } from "../../../lib/labels/labels.ts";
 import { concatMatchedRows, MatchedRows } from "../../../logql/stages/matched-rows.ts";
@@ -200,7 +199,6 @@ test("a query returns the same result in batches as over whole blocks", async ()
             { ...PARAMS, direction, limit },
             {
               scanner: new MemoryScanner(entries, { blockRows: 150 }),
-              search: portableSearch,
               clock,
               stats: newScanStats(),
               memory: unlimitedMemory(),
@@ -241,7 +239,6 @@ test("a query can be aborted in the middle of a block", async () => {
     const scanner = new MemoryScanner(lines, { blockRows: 20_000 });
     const context = {
       scanner,
-      search: portableSearch,
       clock,
       stats,
       memory: unlimitedMemory(),

@@ -3,7 +3,6 @@
  * simple regexes into literals and drops unused stages. No rewrite changes a query's result.
  */
 
-import { portableSearch } from "../../../lib/bytes/search.ts";
 import { getGroupNames, parseRegex } from "../../../lib/regex/parse.ts";
 import { type Simplified, simplifyRegex } from "../../../lib/regex/simplify.ts";
 import { DETAILS, ERROR, PRESERVE } from "../../../logql/stages/error-labels.ts";
@@ -29,7 +28,7 @@ export function rewriteStages(stages: readonly Stage[], usage: OutputUsage): rea
   const { filters, rest } = splitLineFilters(stages);
   try {
     // The filters are compiled only to validate them.
-    for (const filter of filters) compileLineFilter(filter, portableSearch);
+    for (const filter of filters) compileLineFilter(filter);
     const labelStages = dropUnusedStages(rest, usage).map(simplifyLabelStage);
     return [...filters.flatMap(simplifyLineFilter), ...hoistLabelFilters(labelStages)];
   } catch (error) {

@@ -2,13 +2,11 @@
 
 import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import type { ScanStats } from "../../../model/stats.ts";
-import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { PassPlans } from "./pass-plans.ts";
 import type { ListPermits } from "./stream-passes.ts";
 
 export interface ScanContext {
-  readonly search: ByteSearch;
   readonly clock: Clock;
   readonly stats: ScanStats;
   readonly memory: MemoryReservation;
@@ -28,4 +26,4 @@ export interface ScanContext {
   readonly passPlans?: PassPlans | undefined;
 }
 
-export type PipelineContext = Pick<ScanContext, "search" | "clock" | "signal">;
+export type PipelineContext = Pick<ScanContext, "clock" | "signal">;

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { afterEach, test } from "node:test";
 import { Random } from "../../../lib/bytes/random.ts";
-import { portableSearch } from "../../../lib/bytes/search.ts";
 import { MemoryBudget } from "../../../lib/concurrency/memory-budget.ts";
 import { fingerprint } from "../../../lib/labels/fingerprint.ts";
 import { createLabels } from "../../../lib/labels/labels.ts";
@@ -56,7 +55,7 @@ async function setUp({ streams, queryBytes }: { streams: number; queryBytes: num
     meter: NOOP_METER,
     waitMs: 1000,
   });
-  const deps = { clock, search: portableSearch, limits: { forTenant: () => limits }, memory };
+  const deps = { clock, limits: { forTenant: () => limits }, memory };
   const querier = new Querier({ ...deps, sources: [source] });
   const run = async (query: string, options = {}) => {
     const range = { start: START, end: NOW, stepMs: 20_000, interval: 0n };

@@ -109,9 +109,9 @@ function createFilterChooser(
   consumer: LogConsumer | undefined,
   inputBytes: number,
   { getColourAwareQuery, selectWorker: worker }: LineOptions,
-  { search, clock }: ScanContext,
+  { clock }: ScanContext,
 ): (text: Uint8Array) => PartFilter {
-  const options = { search, clock, worker, inputBytes };
+  const options = { clock, worker, inputBytes };
   const plain = { selector: consumer && new ParallelSelector(consumer, options) };
   const withoutJson =
     consumer && FAST_PATHS.fileSelector.isEnabled
@@ -119,8 +119,8 @@ function createFilterChooser(
       : undefined;
   let colourAware: PartFilter | undefined;
   return (text) => {
-    if (getColourAwareQuery === undefined || !hasColours(text, search))
-      return withoutJson === undefined || mayHaveJson(text, search)
+    if (getColourAwareQuery === undefined || !hasColours(text))
+      return withoutJson === undefined || mayHaveJson(text)
         ? plain
         : { selector: withoutJson, log: withoutJson.log };
     if (colourAware === undefined) {
@@ -139,7 +139,7 @@ async function* readBlocks(
   file: FileStream,
   chooseFilter: (text: Uint8Array) => PartFilter,
   { numbered, isMeasured, skipsLineLabels, hasRecordLabel = false }: LineOptions,
-  { stats, clock, signal, search }: ScanContext,
+  { stats, clock, signal }: ScanContext,
 ): AsyncGenerator<SequenceBlock> {
   const needsAllLines = numbered || isMeasured;
   const pacer = new Pacer(clock, signal);
@@ -180,7 +180,7 @@ async function* readBlocks(
       if (byFields === undefined || byFields.format !== format)
         byFields = {
           format,
-          select: createRecordSelector(selector.log, format, file.stream, search),
+          select: createRecordSelector(selector.log, format, file.stream),
         };
       trackKept(byFields.select?.(text, bounds));
     }

@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableSearch } from "../../../lib/bytes/search.ts";
 import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
 import { newScanStats } from "../../../model/stats.ts";
@@ -42,7 +41,6 @@ test("a query with very many literals runs a bounded number of searches", async 
   const filter = `|~ "${words.join("|")}"`;
   const consumer = planLogScan(parseLogQuery(`{app="x"} ${filter.repeat(20)}`));
   const context = {
-    search: portableSearch,
     clock: new SimClock(0n),
     stats: newScanStats(),
     memory: unlimitedMemory(),

@@ -9,7 +9,6 @@ import { rounds } from "../../../../fixtures/rounds.ts";
 import { Ingester } from "../../../ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../../ingest/ingester/settings.ts";
 import { IngesterSource } from "../../../ingest/ingester/source.ts";
-import { portableSearch } from "../../../lib/bytes/search.ts";
 import { MemoryCache } from "../../../lib/cache/cache.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { MemoryBudget } from "../../../lib/concurrency/memory-budget.ts";
@@ -102,7 +101,6 @@ class Testbed {
       schema: SIM_SCHEMA,
       limits: { forTenant: () => DEFAULT_LIMITS },
       codecs: portableCodecs,
-      search: portableSearch,
       clock: this.#clock,
       logger: NOOP_LOGGER,
       meter: NOOP_METER,

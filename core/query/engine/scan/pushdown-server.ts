@@ -7,7 +7,6 @@ import { type MemoryReservation, unlimitedMemory } from "../../../lib/concurrenc
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { deriveSignal } from "../../../lib/concurrency/scheduler.ts";
 import { addStats, newScanStats, type ScanStats } from "../../../model/stats.ts";
-import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { StreamSpans, StreamWindow } from "../../../ports/log-source.ts";
 import type { TaskWorkers } from "../exchange/tasks.ts";
@@ -31,7 +30,6 @@ export interface PushdownOptions {
   /** The limit per query; 0 is no limit. */
   readonly maxMemoryBytes: number;
   readonly cache?: PartialResultCache | undefined;
-  readonly search: ByteSearch;
   readonly clock: Clock;
   readonly signal: AbortSignal;
 }
@@ -46,7 +44,7 @@ export async function aggregateWindows(
   windows: readonly StreamWindow[],
   options: PushdownOptions,
 ): Promise<Uint8Array> {
-  const { workers, cache, search, clock } = options;
+  const { workers, cache, clock } = options;
   const maxMemoryBytes = Math.min(options.maxMemoryBytes || Infinity, MAX_PARTIAL_RESULT_BYTES);
   const pacer = new Pacer(clock, options.signal);
   // Windows do not overlap, so each can be scanned as a separate stream.
@@ -68,7 +66,7 @@ export async function aggregateWindows(
     const controller = new AbortController();
     const signal = deriveSignal(options.signal, controller.signal);
     const leaves = createLeafRuns(plan, createBudget(maxMemoryBytes, memory));
-    const context = { stats, signal, search, clock, memory };
+    const context = { stats, signal, clock, memory };
     try {
       const scanOptions = { workers, maxMemoryBytes, cache };
       await aggregateSpans(streams, plan, leaves, context, scanOptions);

@@ -7,7 +7,6 @@ import { test } from "node:test";
 import { rounds } from "../../../../fixtures/rounds.ts";
 import { Ingester } from "../../../ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../../ingest/ingester/settings.ts";
-import { portableSearch as search } from "../../../lib/bytes/search.ts";
 import { portableCodecs as codecs } from "../../../lib/compress/codecs.ts";
 import { createLabels, printLabels } from "../../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
@@ -82,7 +81,7 @@ async function storeReplicas(replicas: readonly { entries: TestEntry[]; chunkRow
     }
   }
   const workers = createCloningWorkers(clock);
-  return new Querier({ sources: [bucket.source], limits, clock, search, workers, taskBytes: 9000 });
+  return new Querier({ sources: [bucket.source], limits, clock, workers, taskBytes: 9000 });
 }
 
 async function runCount(querier: Querier, query: string, time = EPOCH + 60n * SECOND) {

@@ -221,8 +221,8 @@ export class SourceScanner implements Scanner {
     }
   }
 
-  #getWorkers({ search, clock }: ScanContext): TaskWorkers {
-    return this.#options.workers ?? inlineExchange({ codecs: portableCodecs, search, clock });
+  #getWorkers({ clock }: ScanContext): TaskWorkers {
+    return this.#options.workers ?? inlineExchange({ codecs: portableCodecs, clock });
   }
 
   async #findSpans(

@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
 import { blockToRows, rowsToBlock, type TestRow } from "../../../../fixtures/chunk/rows.ts";
-import { portableSearch as search } from "../../../lib/bytes/search.ts";
 import { decodeSymbols } from "../../../lib/bytes/symbols.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { parseQuery } from "../../../logql/syntax/parse.ts";
@@ -27,7 +26,7 @@ const NOW = 1_700_000_000_000_000_000n;
  * a task does. It returns the original rows and those that passed the prefilter.
  */
 function createReader(needles: readonly LiteralSet[], format: WrittenFormat = 4) {
-  const { codecs } = new BlockDecoder({ codecs: portableCodecs, search }, needles);
+  const { codecs } = new BlockDecoder({ codecs: portableCodecs }, needles);
   return async (rows: readonly TestRow[], missingBytes = 0) => {
     const symbols = new SymbolTable();
     const head = new BlockWriter(format, symbols);

@@ -3,11 +3,12 @@
  * by the query's filters are dropped before the block is parsed. Decompression buffers are reused,
  * because page faults on new buffers take a third of the decoding time.
  */
+
 import { release } from "../../../lib/bytes/release.ts";
+import { searchBytes } from "../../../lib/bytes/search.ts";
 import { utf8 } from "../../../lib/bytes/text.ts";
 import type { Block } from "../../../model/block.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
-import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { Codecs } from "../../../ports/codecs.ts";
 import type { BlockCodecs } from "../../../storage/chunk/decode.ts";
 import type { RowTail } from "../../../storage/chunk/decode-rows.ts";
@@ -26,7 +27,6 @@ export class BlockDecoder {
    * parsing. Use them only to decode the rows of blocks.
    */
   readonly codecs: BlockCodecs;
-  readonly #search: ByteSearch;
   readonly #literals: readonly (readonly Uint8Array[])[];
   /** Literals that every line must contain and that may still be selective. */
   #prefilters: readonly Uint8Array[];
@@ -36,11 +36,7 @@ export class BlockDecoder {
    */
   readonly #ownedBuffers = new WeakSet<Uint8Array>();
 
-  constructor(
-    { codecs, search }: { codecs: Codecs; search: ByteSearch },
-    literals: readonly LiteralSet[],
-  ) {
-    this.#search = search;
+  constructor({ codecs }: { codecs: Codecs }, literals: readonly LiteralSet[]) {
     this.#literals = literals.map((texts) => texts.map((text) => utf8(text)));
     this.#prefilters = this.#literals.flatMap((literalSet) =>
       literalSet.length === 1 && literalSet[0]!.length > 0 ? literalSet : [],
@@ -76,7 +72,7 @@ export class BlockDecoder {
     // Try every candidate literal on the first block, and keep only the most selective for later
     // blocks.
     for (const literal of this.#prefilters) {
-      const find = (from: number) => this.#search.indexOf(allRows.text, literal, from);
+      const find = (from: number) => searchBytes(allRows.text, literal, from);
       const filtered = prefilterRows(allRows.text, {
         find,
         maxRows: Math.min(maxRows, best.rows),
@@ -88,7 +84,7 @@ export class BlockDecoder {
       }
     }
     this.#prefilters = prefilters;
-    const has = (literal: Uint8Array) => this.#search.indexOf(best.text, literal, 0) >= 0;
+    const has = (literal: Uint8Array) => searchBytes(best.text, literal, 0) >= 0;
     return this.#literals.every((literalSet) => literalSet.some(has)) ? best : NO_ROWS;
   }
 }

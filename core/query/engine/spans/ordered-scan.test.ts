@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableSearch } from "../../../lib/bytes/search.ts";
 import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { createLabels } from "../../../lib/labels/labels.ts";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
@@ -60,7 +59,6 @@ async function countFetches(
   const counts: number[] = [];
   const consumer = planLogScan(parseLogQuery(query));
   const context = {
-    search: portableSearch,
     clock: new SimClock(0n),
     stats: newScanStats(),
     memory: unlimitedMemory(),
@@ -125,7 +123,6 @@ async function readLines(streamSpans: StreamSpans[], direction: "forward" | "bac
   const scanner = new SourceScanner(SINGLE_TENANT, [{ streams: async () => streamSpans }]);
   const context = {
     scanner,
-    search: portableSearch,
     clock: new SimClock(0n),
     stats: newScanStats(),
     memory: unlimitedMemory(),

@@ -1,5 +1,4 @@
 /** Runs one random query over malformed lines on the engine and on the reference implementation. */
-import { portableSearch } from "../../../lib/bytes/search.ts";
 import { compareText } from "../../../lib/bytes/text.ts";
 import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
@@ -120,7 +119,6 @@ async function runEngine(
   try {
     const context = {
       scanner,
-      search: portableSearch,
       clock: CLOCK,
       stats: newScanStats(),
       memory: unlimitedMemory(),

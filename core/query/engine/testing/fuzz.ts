@@ -2,7 +2,6 @@
  * Runs a fuzzer input through the parser, printer and engine. Any error other than BadRequest is a
  * crash, and so is a query that does not round-trip through the printer.
  */
-import { portableSearch } from "../../../lib/bytes/search.ts";
 import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { createLabels } from "../../../lib/labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../../lib/labels/matcher.ts";
@@ -39,7 +38,6 @@ export async function runFuzzCase(seed: number, index: number): Promise<FuzzOutc
     checkPrinting(expr);
     await evaluate(expr, generateParams(new Random(seed + index)), {
       scanner: SCANNER,
-      search: portableSearch,
       clock: CLOCK,
       stats: newScanStats(),
       memory: unlimitedMemory(),

@@ -12,7 +12,6 @@ import { waitAtMost } from "../../../lib/concurrency/timeout.ts";
 import type { DeleteRequest } from "../../../model/delete-request.ts";
 import { Unavailable } from "../../../model/errors.ts";
 import type { Tenant } from "../../../model/tenant.ts";
-import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Logger } from "../../../ports/logger.ts";
 import type { RpcPeer } from "../../../ports/rpc.ts";
@@ -34,7 +33,6 @@ export interface CompactorClientOptions {
     | (() => Promise<DeleteFilters & { readonly generation: GenerationLookup }>)
     | undefined;
   readonly clock: Clock;
-  readonly search: ByteSearch;
   readonly logger: Logger;
 }
 
@@ -68,7 +66,7 @@ const MAX_CACHED_TENANTS = 10_000;
  * to query results.
  */
 export function createCompactorClient(options: CompactorClientOptions) {
-  const { transport, clock, search, logger } = options;
+  const { transport, clock, logger } = options;
   const cache = new Memo<{ state?: Promise<TenantState>; untilMs: number }>(MAX_CACHED_TENANTS);
   return {
     getFilter: async (tenant: Tenant) => (await getState(tenant)).filter,
@@ -118,7 +116,7 @@ export function createCompactorClient(options: CompactorClientOptions) {
       // Fetch the generation first, so that the requests are at least as new as the generation.
       const generation = await transport.generation(tenant);
       const requests = await transport.deletes(tenant);
-      const filter = requests.length === 0 ? undefined : new DeleteFilter(requests, { search });
+      const filter = requests.length === 0 ? undefined : new DeleteFilter(requests);
       return { generation, filter, problems: filter?.problems ?? [] };
     } catch (err) {
       logger.log("warn", "compactor request failed", { tenant, err });

@@ -7,7 +7,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RECORDED_VERSIONS, recordedCalls } from "../../../../fixtures/grpc/calls.ts";
 import { COMPACTOR } from "../../../cluster/rpc/methods.ts";
-import { portableSearch } from "../../../lib/bytes/search.ts";
 import type { DeleteRequest } from "../../../model/delete-request.ts";
 import { literalTenant, SINGLE_TENANT, type Tenant } from "../../../model/tenant.ts";
 import type { DeleteRequests } from "../../../ports/delete-requests.ts";
@@ -33,7 +32,6 @@ function setup(requests: readonly DeleteRequest[], generation = "") {
   const client = createCompactorClient({
     transport: createGrpcCompactorTransport(peer),
     clock,
-    search: portableSearch,
     logger: NOOP_LOGGER,
   });
   return { peer, client, clock, listener };
@@ -127,9 +125,7 @@ test("the client keeps its last state while the compactor is down", async () => 
 test("a client that has never reached the compactor reads the bucket's requests", async () => {
   const tenant = literalTenant("t");
   const request = { tenant, id: "a", part: 0, query: '{app="a"}', startMs: 0, endMs: 10 };
-  const filter = new DeleteFilter([{ ...request, createdMs: 1, status: "received" }], {
-    search: portableSearch,
-  });
+  const filter = new DeleteFilter([{ ...request, createdMs: 1, status: "received" }]);
   const refuse = () => Promise.reject(new Error("connection refused"));
   const create = (getFilter: () => Promise<DeleteFilter>) =>
     createCompactorClient({
@@ -140,7 +136,6 @@ test("a client that has never reached the compactor reads the bucket's requests"
         generation: async () => "3",
       }),
       clock: new SimClock(),
-      search: portableSearch,
       logger: NOOP_LOGGER,
     });
   const client = create(async () => filter);
@@ -160,7 +155,6 @@ test("the client waits for a slow compactor instead of using a stale generation"
   const client = createCompactorClient({
     transport,
     clock,
-    search: portableSearch,
     logger: NOOP_LOGGER,
   });
   for (const expected of ["1", "2"]) {
@@ -181,7 +175,6 @@ test("a client that has never reached the compactor stops warning soon after it 
   const client = createCompactorClient({
     transport,
     clock,
-    search: portableSearch,
     logger: NOOP_LOGGER,
   });
   assert.equal((await client.listProblems(SINGLE_TENANT)).length, 1);

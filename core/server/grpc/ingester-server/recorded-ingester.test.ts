@@ -17,7 +17,6 @@ import { encodePush } from "../../../ingest/codec/encode-proto.ts";
 import { Ingester } from "../../../ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../../ingest/ingester/settings.ts";
 import { IngesterSource } from "../../../ingest/ingester/source.ts";
-import { portableSearch } from "../../../lib/bytes/search.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
@@ -75,7 +74,7 @@ function setup(baseLimits: Partial<Limits> = {}) {
   });
   const net = new SimRpc({ clock });
   const source = new IngesterSource(ingester);
-  const deps = { source, limits, search: portableSearch, clock };
+  const deps = { source, limits, clock };
   net.listen("ingester-0", serveIngester(ingester, deps));
   const peer = net.dialer("test").connect("ingester-0");
   const setLimits = (overrides: Partial<Limits> = {}) => {

@@ -81,14 +81,13 @@ export async function narrowByIndex(
   streams: StreamSpans[],
   expr: LogExpr,
   { from, through, signal }: Select & { readonly signal: AbortSignal },
-  { clock, search }: IngesterQueryDeps,
+  { clock }: IngesterQueryDeps,
 ): Promise<StreamSpans[]> {
   const consumer = planLogScan(expr);
   if (!consumer.hasFilter) return streams;
   const targets = listSpans([streams]);
   const index = new IndexScan([consumer], [], {
     clock,
-    search,
     signal,
     stats: newScanStats(),
     memory: unlimitedMemory(),

@@ -11,7 +11,6 @@ import type { ReplicaStatus } from "../../../cluster/rpc/replica.ts";
 import type { LimitsProvider } from "../../../model/limits.ts";
 import type { Schema } from "../../../model/schema.ts";
 import { nsToMs } from "../../../model/time.ts";
-import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { LogSource } from "../../../ports/log-source.ts";
 import type { ServerCallContext } from "../../../ports/rpc.ts";
@@ -24,7 +23,6 @@ export interface IngesterQueryDeps {
   /** The deduplicated in-memory lines. */
   readonly source: LogSource;
   readonly limits: LimitsProvider;
-  readonly search: ByteSearch;
   readonly clock: Clock;
   /** Flushed chunks that other processes may not see in the index yet. */
   readonly uploaded?: Pick<UploadedChunks, "list" | "names" | "volumes">;
@@ -66,7 +64,7 @@ export function createSourceRestrictor(
     const range = { startMs: nsToMs(start), endMs: nsToMs(end), createdMs: 0 };
     return { ...range, tenant, query, id: query, part: 0, status: "received" } as const;
   });
-  const filter = new DeleteFilter(deletes, { search: deps.search });
+  const filter = new DeleteFilter(deletes);
   const filters = { getFilter: async () => filter, listProblems: async () => [] };
   return (source: LogSource) => new FilteredSource(inShards(source, shards), filters);
 }

@@ -150,12 +150,12 @@ export class SnapshotLines {
   /** `end` is the timestamp of the last row, unless there are no more. */
   async #readRows(streams: StreamSpans[], page: Page, memory: MemoryReservation) {
     const { select, log, direction } = this.#scan;
-    const { clock, search, workers } = this.#deps;
+    const { clock, workers } = this.#deps;
     const { tenant, matchers, signal } = select;
     const { from, through, cache } = page;
     const source = { streams: async () => streams };
     const scanner = new SourceScanner(tenant, [source], { workers, cache });
-    const context = { scanner, search, clock, signal, memory, stats: newScanStats() };
+    const context = { scanner, clock, signal, memory, stats: newScanStats() };
     const consumer = planLogScan(log);
     const limit = page.limit === 0 ? Infinity : page.limit + SPARE_LINES;
     const input = {

@@ -13,7 +13,6 @@ import { Ingester } from "../../../ingest/ingester/ingester.ts";
 import { Ownership } from "../../../ingest/ingester/ownership.ts";
 import { DEFAULT_INGESTER, type IngesterSettings } from "../../../ingest/ingester/settings.ts";
 import { IngesterSource } from "../../../ingest/ingester/source.ts";
-import { portableSearch } from "../../../lib/bytes/search.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { MemoryBudget, unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
@@ -185,8 +184,8 @@ export class TestIngesters {
     const source = new IngesterSource(ingester);
     const stored = createUploadedChunks?.(clock);
     const uploaded = stored === undefined ? {} : { uploaded: stored };
-    const deps = { source, limits, search: portableSearch, clock, ...uploaded };
-    const tools = { codecs: portableCodecs, search: portableSearch, clock };
+    const deps = { source, limits, clock, ...uploaded };
+    const tools = { codecs: portableCodecs, clock };
     const defaultWorkers: TaskWorkers = inlineWorkers(
       (task, signal) => runTask(task, tools, signal),
       2,

@@ -8,7 +8,6 @@ import type { Role } from "../../../config/targets.ts";
 import type { Layer, Value } from "../../../config/value.ts";
 import type { Distributor } from "../../../ingest/distributor/distributor.ts";
 import type { IngesterSettings } from "../../../ingest/ingester/settings.ts";
-import { portableSearch } from "../../../lib/bytes/search.ts";
 import { MemoryCache } from "../../../lib/cache/cache.ts";
 import type { LimitsProvider } from "../../../model/limits.ts";
 import type { Schema } from "../../../model/schema.ts";
@@ -244,7 +243,7 @@ export function createSimContext(options: SimContextOptions): RoleContext {
     }),
   );
   const config = new Config([layer]);
-  const tools = { clock, codecs, search: portableSearch };
+  const tools = { clock, codecs };
   return createRoleContext(
     {
       config,

@@ -3,7 +3,6 @@
  * their lines to a shared bucket, and a querier that reads both the ingesters and the bucket.
  */
 
-import { portableSearch as search } from "../../../lib/bytes/search.ts";
 import { portableCodecs as codecs } from "../../../lib/compress/codecs.ts";
 import { createLabels } from "../../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
@@ -118,12 +117,12 @@ export async function createReplicaCluster(
     }
   }
   const { clock } = ingesters;
-  const filter = deletes.length > 0 ? new DeleteFilter(deletes, { search }) : undefined;
+  const filter = deletes.length > 0 ? new DeleteFilter(deletes) : undefined;
   const filters = { getFilter: async () => filter, listProblems: async () => [] };
   const sources = [ingesters.source, bucket.source].map(
     (source) => new FilteredSource(source, filters),
   );
   const workers = createCloningWorkers(clock);
-  const querier = new Querier({ sources, limits, clock, search, workers, taskBytes: 30_000 });
+  const querier = new Querier({ sources, limits, clock, workers, taskBytes: 30_000 });
   return { ingesters, querier, bucket };
 }

@@ -8,7 +8,6 @@
 import { Ingester } from "../../../ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../../ingest/ingester/settings.ts";
 import { IngesterSource } from "../../../ingest/ingester/source.ts";
-import { portableSearch } from "../../../lib/bytes/search.ts";
 import { MemoryCache } from "../../../lib/cache/cache.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { MemoryBudget } from "../../../lib/concurrency/memory-budget.ts";
@@ -90,7 +89,7 @@ export const INDEXED_LAYOUT: StorageLayout = { ...MEMORY, flushedTenths: 10, has
 
 /** Simulates three workers. They run tasks inline, but clone input and output as a thread would. */
 export function createCloningWorkers(clock: SimClock): TaskWorkers {
-  const tools = { codecs: portableCodecs, search: portableSearch, clock };
+  const tools = { codecs: portableCodecs, clock };
   return inlineWorkers(
     async (task, signal) =>
       structuredClone(await runTask(structuredClone(toSharedTask(task)), tools, signal)),
@@ -151,7 +150,6 @@ export async function createLayoutQuerier(
     sources,
     limits: LIMITS,
     clock,
-    search: portableSearch,
     ...taskOptions,
     ...(layout.cachesResults && { partialResults: createPartialResultRegion(new MemoryCache()) }),
     ...(queryMemoryBytes && {

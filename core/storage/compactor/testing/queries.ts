@@ -1,6 +1,5 @@
 /** Queries the bucket of a test environment, as a separate server does. */
 
-import { portableSearch } from "../../../lib/bytes/search.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import { assert } from "../../../model/errors.ts";
 import { DAY_MS } from "../../../model/schema.ts";
@@ -16,7 +15,6 @@ export function newQuerier(env: CompactorTestEnv): Querier {
     sources: [env.openSource()],
     limits,
     clock: env.clock,
-    search: portableSearch,
   });
 }
 

@@ -4,7 +4,6 @@
  */
 
 import assert from "node:assert/strict";
-import { portableSearch } from "../../../lib/bytes/search.ts";
 import { compilePipeline } from "../../../logql/stages/pipeline.ts";
 import { nestedLabelName } from "../../../logql/stages/sanitize.ts";
 import { blockOf, streamOf, type TestEntry } from "../../../logql/stages/testing/blocks.ts";
@@ -41,7 +40,7 @@ export function cell(column: Column, row: number): string | number {
 
 function runStage(stage: string, entries: readonly TestEntry[]): Map<string, string>[] {
   const expr = parseQuery(`{app="x"} | ${stage}`) as LogExpr;
-  const pipeline = compilePipeline(expr, { search: portableSearch }).forStream(streamOf({}));
+  const pipeline = compilePipeline(expr).forStream(streamOf({}));
   const block = blockOf(entries.map(({ time, line }) => ({ time, line })));
   const result = pipeline.run(block, { first: 0, end: block.rows });
   return entries.map((_, row) => new Map(result.labelsOf(row).labels));

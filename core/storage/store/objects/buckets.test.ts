@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Ingester } from "../../../ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../../ingest/ingester/settings.ts";
-import { portableSearch } from "../../../lib/bytes/search.ts";
 import { utf8 } from "../../../lib/bytes/text.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { createLabels, printLabels } from "../../../lib/labels/labels.ts";
@@ -85,7 +84,7 @@ async function storeChunk(stores: Stores, app: string, minutes: readonly number[
 
 async function queryLines(stores: Stores, query = '{app=~".+"}'): Promise<string[]> {
   const sources = [openBuckets(stores).source];
-  const querier = new Querier({ sources, limits: LIMITS, clock, search: portableSearch });
+  const querier = new Querier({ sources, limits: LIMITS, clock });
   const range = {
     start: msToNs((BOUNDARY_DAY - 9) * DAY_MS),
     end: msToNs((BOUNDARY_DAY + 9) * DAY_MS),

@@ -1,6 +1,5 @@
 /** A test bucket with days of logs, and readers whose requests are recorded. */
 import assert from "node:assert/strict";
-import { portableSearch } from "../../../lib/bytes/search.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import { configureFastPaths, FAST_PATH_NAMES } from "../../../model/fast-paths.ts";
 import { DAY_MS } from "../../../model/schema.ts";
@@ -153,7 +152,6 @@ export class StoredDays {
     const querier = new Querier({
       sources: [source],
       limits: { forTenant: () => limits },
-      search: portableSearch,
       clock: this.env.clock,
     });
     return querier.prepare([TENANT], request).run(new AbortController().signal);

@@ -6,7 +6,6 @@ import { getExtractKernel } from "../../../../lib/bytes/extract-kernel.ts";
 import { ByteWriter } from "../../../../lib/bytes/writer.ts";
 import type { PathStep } from "../../../../logql/stages/path-parser.ts";
 import { listPositions } from "../../../../logql/stages/selection.ts";
-import type { ByteSearch } from "../../../../ports/byte-search.ts";
 import { type Column, FIRST_VALUE, UNKNOWN } from "../../../../ports/chunk-index.ts";
 import { getPathName } from "../text/column-selector.ts";
 import { Extractor } from "../text/extractor.ts";
@@ -20,7 +19,6 @@ export function readArrayPath(
   arrays: Column,
   steps: readonly PathStep[],
   rows: Uint32Array,
-  search: ByteSearch,
 ): Column {
   const isUsed = flagUsedCodes(arrays, arrays.offsets.length, rows);
   const usedCodes = listPositions(isUsed.length).filter(
@@ -34,7 +32,7 @@ export function readArrayPath(
     columns: [name],
     keepsLongValues: true,
   } as const;
-  const extractor = new Extractor(getExtractKernel()!, [step], search);
+  const extractor = new Extractor(getExtractKernel()!, [step]);
   const found = extractor.createColumns(usedCodes.length)[0]!;
   extractor.extract(
     [{ block: wrapInObjects(arrays, usedCodes), rows: listPositions(usedCodes.length) }],

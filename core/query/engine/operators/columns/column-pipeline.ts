@@ -37,7 +37,6 @@ import type { StreamId } from "../../../../model/block.ts";
 import { LimitExceeded } from "../../../../model/errors.ts";
 import { FAST_PATHS } from "../../../../model/fast-paths.ts";
 import { getOrInsert } from "../../../../model/maps.ts";
-import type { ByteSearch } from "../../../../ports/byte-search.ts";
 import {
   ABSENT,
   type Codes,
@@ -81,8 +80,7 @@ export interface ColumnBatch extends StreamRows {
 }
 
 /** Only templates need the clock. */
-export type ColumnContext = Pick<PipelineContext, "search"> &
-  Partial<Pick<PipelineContext, "clock">>;
+export type ColumnContext = Partial<Pick<PipelineContext, "clock">>;
 
 /** What the pipeline needs of a consumer. */
 export type ColumnConsumer = MetricConsumer | RowFilters;
@@ -187,7 +185,6 @@ export class ColumnPipeline implements FieldReader {
   readonly metadataNames: readonly string[] | "all";
   readonly regexps: ColumnRegexp[] = [];
   readonly #compileLineStage: CompileLineStage;
-  readonly #search: ByteSearch;
   readonly #runner: StageRunner;
   #parserCount = 0;
   #presenceTestCount = 0;
@@ -244,7 +241,6 @@ export class ColumnPipeline implements FieldReader {
     this.metadataNames =
       required === "all" ? required : [...new Set([...required, ERROR, DETAILS])];
     this.#compileLineStage = compileLineStage;
-    this.#search = context.search;
     this.#labelRequirements = { usage: consumer.usage, unwrap };
     this.#textReason = metric ? textReason : REASON_RETURNS_LINES;
     const isLog = consumer.kind === "log";
@@ -253,7 +249,6 @@ export class ColumnPipeline implements FieldReader {
       : sampleStages(consumer.aggregation);
     const hints = isLog ? logHints(stages) : sampleHints(consumer.aggregation);
     this.#runner = new StageRunner(new NameTable(), stages, hints, {
-      search: context.search,
       substitute: this.#substitute,
       ...(context.clock && { now: () => context.clock!.now() }),
     });
@@ -322,7 +317,7 @@ export class ColumnPipeline implements FieldReader {
    */
   *evaluate(batch: StreamRows, loaded: LoadedColumns): Steps<BatchResult> {
     const classify = (column: Column, labels: Iterable<string>) =>
-      classifyColumn(column, [...labels], batch.rows, this.#labelRequirements, this.#search);
+      classifyColumn(column, [...labels], batch.rows, this.#labelRequirements);
     const metadata = [];
     for (const [name, column] of loaded.metadata) {
       yield;

@@ -133,7 +133,7 @@ export class IndexPipeline {
     const { column, steps } = this.#arrayPaths[number - FIRST_ARRAY_PATH]!;
     const arrays = await group.field(column, this.#context);
     await this.#pacer.step();
-    return readArrayPath(arrays, steps, rows, this.#context.search);
+    return readArrayPath(arrays, steps, rows);
   }
 
   async #loadColumns(batch: ColumnBatch): Promise<LoadedColumns | string> {

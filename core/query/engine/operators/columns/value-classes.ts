@@ -14,6 +14,7 @@
  */
 
 import { rawBytes } from "../../../../lib/bytes/raw-text.ts";
+import { searchBytes } from "../../../../lib/bytes/search.ts";
 import { utf8 } from "../../../../lib/bytes/text.ts";
 import { type Simplified, simplifyRegex } from "../../../../lib/regex/simplify.ts";
 import { decodeText } from "../../../../logql/stages/decode-text.ts";
@@ -23,7 +24,6 @@ import { QUANTITIES, type Quantity } from "../../../../logql/stages/quantity.ts"
 import { unwrapQuantity } from "../../../../logql/stages/unwrap.ts";
 import type { Unwrap } from "../../../../logql/syntax/ast.ts";
 import { FAST_PATHS } from "../../../../model/fast-paths.ts";
-import type { ByteSearch } from "../../../../ports/byte-search.ts";
 import { type Column, FIRST_VALUE } from "../../../../ports/chunk-index.ts";
 import {
   type Comparison,
@@ -70,7 +70,6 @@ export function classifyColumn(
   labels: readonly string[],
   rows: Uint32Array,
   { usage, unwrap }: LabelRequirements,
-  search: ByteSearch,
 ): ClassifiedColumn {
   const valueMatters = labels.some((name) => hasName(usage.inspected, name));
   const column = valueMatters ? storedColumn : toPresenceColumn(storedColumn, rows);
@@ -92,7 +91,7 @@ export function classifyColumn(
   ) {
     classifier.separateAllValues();
   } else {
-    classifier.compareValues(comparisons, search);
+    classifier.compareValues(comparisons);
     if (unwrap && comesFromColumn(unwrap.name))
       numbers = classifier.parseValues(unwrapQuantity(unwrap));
   }
@@ -122,7 +121,7 @@ class ValueClassifier {
   }
 
   /** Records the result of every comparison in the keys. */
-  compareValues(comparisons: readonly Comparison[], search: ByteSearch): void {
+  compareValues(comparisons: readonly Comparison[]): void {
     // Many stages treat an empty value like a missing label.
     this.#setBitsIfEqual("", OWN_CLASS);
     for (const [index, comparison] of comparisons.entries()) {
@@ -132,7 +131,7 @@ class ValueClassifier {
         if (!op.endsWith("~")) this.#setBitsIfEqual(value, EQUAL << shift);
         else
           for (const filter of simplifyRegex(value, "label"))
-            this.#setBitsIfMatching(filter, EQUAL << shift, search);
+            this.#setBitsIfMatching(filter, EQUAL << shift);
       } else if (comparison.kind !== "ip") {
         const numbers = this.parseValues(QUANTITIES[comparison.kind]);
         this.#setOrderBits(numbers, getThreshold(comparison), shift);
@@ -178,7 +177,7 @@ class ValueClassifier {
     }
   }
 
-  #setBitsIfMatching(filter: Simplified<"label">, bits: number, search: ByteSearch): void {
+  #setBitsIfMatching(filter: Simplified<"label">, bits: number): void {
     if (filter.kind === "equals") {
       this.#setBitsIfEqual(filter.literal, bits);
       return;
@@ -190,7 +189,7 @@ class ValueClassifier {
     for (let code = FIRST_VALUE; code < keys.length; code++) {
       // One search over the whole dictionary skips the values that lack a required literal.
       if (literal !== undefined && literal.length > 0) {
-        const hit = search.indexOf(text, literal, offsets[code]!);
+        const hit = searchBytes(text, literal, offsets[code]!);
         if (hit < 0) return;
         while (offsets[code + 1]! <= hit) code++;
       }

@@ -147,7 +147,7 @@ export class BlockPipeline {
     // A log query only drops rows here, and an error drops none by itself.
     const ignoresErrors = consumer.kind === "log" && !consumer.log.stages.some(readsError);
     const steps = text.steps.map((step) => ({ ...step, ignoresErrors }));
-    const extractor = new Extractor(kernel, steps, this.#context.search);
+    const extractor = new Extractor(kernel, steps);
     return { text, extractor, metadata: new MetadataColumns(metadataNames) };
   }
 }

@@ -25,7 +25,6 @@ import { compileLineFilter, type LineFilter } from "../../../../logql/stages/lin
 import { PLACEHOLDER_VALUE } from "../../../../logql/stages/stream-classes.ts";
 import type { LineFilterStage } from "../../../../logql/syntax/ast-stages.ts";
 import type { Block } from "../../../../model/block.ts";
-import type { ByteSearch } from "../../../../ports/byte-search.ts";
 import { FIRST_VALUE, UNKNOWN } from "../../../../ports/chunk-index.ts";
 import {
   ExtractedColumns,
@@ -97,12 +96,12 @@ export class Extractor {
   readonly #steps: readonly ExtractionStep[];
   readonly #runners: readonly StepRunner[];
 
-  constructor(kernel: ExtractKernel, steps: readonly ExtractionStep[], search: ByteSearch) {
+  constructor(kernel: ExtractKernel, steps: readonly ExtractionStep[]) {
     this.#kernel = kernel;
     this.#steps = steps;
     this.#runners = steps.filter(isReadStep).map((step): StepRunner => {
       if (step.kind === "parse") return new ParseRunner(kernel, step).run;
-      const filter = compileLineFilter(step.stage, search);
+      const filter = compileLineFilter(step.stage);
       return (columns, firstRow) => runFilter(kernel, filter, columns.outcomes.subarray(firstRow));
     });
   }

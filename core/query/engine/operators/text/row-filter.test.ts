@@ -1,7 +1,6 @@
 /** Tests on random lines that the scanners drop only the rows that the stages would drop. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableSearch as search } from "../../../../lib/bytes/search.ts";
 import { compilePipeline } from "../../../../logql/stages/pipeline.ts";
 import { listPositions } from "../../../../logql/stages/selection.ts";
 import { blockOf } from "../../../../logql/stages/testing/blocks.ts";
@@ -22,10 +21,8 @@ function countKeptRows(query: string, block: Block, labels: Labels): number {
   const log = parseLogQuery(query);
   const stream = { labels, fingerprint: 0n };
   const marks = new Uint8Array(block.rows);
-  createRowFilter(log, { search })?.(stream, block, listPositions(block.rows), marks);
-  const { rows } = compilePipeline(log, { search })
-    .forStream(stream)
-    .run(block, { first: 0, end: block.rows });
+  createRowFilter(log, {})?.(stream, block, listPositions(block.rows), marks);
+  const { rows } = compilePipeline(log).forStream(stream).run(block, { first: 0, end: block.rows });
   for (const row of rows) assert.equal(marks[row], 0, `${query}, row ${row}`);
   return marks.filter((mark) => mark === 0).length;
 }
@@ -126,14 +123,14 @@ test("a log query returns the same rows when the scanner takes over within a blo
         line: `status=${random.chance(passingShare) ? 500 : 200}`,
       })),
     );
-    const filter = createRowFilter(log, { search })!;
+    const filter = createRowFilter(log, {})!;
     let calls = 0;
     const markDropped: typeof filter = (...args) => {
       calls++;
       filter(...args);
     };
-    const plain = compilePipeline(log, { search }).forStream(stream);
-    const fast = compilePipeline(log, { search, markDropped }).forStream(stream);
+    const plain = compilePipeline(log).forStream(stream);
+    const fast = compilePipeline(log, { markDropped }).forStream(stream);
     const limited = { backward: random.chance(0.5), limit: random.pick([1, 5, 100, 1000]) };
     for (const options of [limited, { backward: limited.backward }]) {
       const range = { first: random.int(0, 50), end: block.rows - random.int(0, 50) };

@@ -1,4 +1,3 @@
-import { portableSearch } from "../../../../../lib/bytes/search.ts";
 import { LabelSet } from "../../../../../logql/stages/label-set.ts";
 import {
   compileExtractor,
@@ -17,7 +16,7 @@ import { createStoppedClock } from "../../../testing/evaluate.ts";
 import { LinePipeline } from "../../pipeline.ts";
 import { BlockPipeline } from "../block-pipeline.ts";
 
-const CONTEXT = { search: portableSearch, clock: createStoppedClock(0n) };
+const CONTEXT = { clock: createStoppedClock(0n) };
 const INVALID_BYTES = new Map([
   ["~".charCodeAt(0), 0xff],
   ["^".charCodeAt(0), 0xc3],
