@@ -301,11 +301,11 @@ async function checkComparison(
     const reason = checkLevel(matcher, isFileSearch);
     if (reason !== undefined || isFileSearch) return reason;
   }
-  // Fetch lines that have the label. A string matcher needs a sample of values; for other filters,
-  // one line suffices.
+  // Fetch lines that have the label. A string matcher or a number needs a sample of values; for other
+  // filters, one line suffices.
   const lines = await probe(
     [...parsers, toStage({ name, op: "!=", value: "" })],
-    matcher ? SAMPLE_LINES : 1,
+    matcher || filter.kind === "number" ? SAMPLE_LINES : 1,
   );
   if (lines.length === 0) {
     // A filter such as `| json | error != ""` tests for the label's presence, so a missing label is
@@ -327,8 +327,6 @@ async function checkComparison(
     const hint = parsers.length === 0 ? "; a field needs a parser, such as | json or | logfmt" : "";
     return reached.length > 0 ? `no line has a label ${name}${hint}` : undefined;
   }
-  // The label exists. Only positive string matchers are also checked for a misspelt value.
-  if (matcher === undefined || matcher.op.startsWith("!")) return undefined;
   const values = [
     ...new Set(
       lines.map(
@@ -336,6 +334,12 @@ async function checkComparison(
       ),
     ),
   ];
+  // Spreadsheets write `2,5` or `1,234.5`. A search drops such a value, because it is no number.
+  const withComma = values.find((value) => /^-?[\d.]+,[\d.,]+$/.test(value));
+  if (filter.kind === "number" && withComma !== undefined)
+    return `${name} has values such as "${withComma}", and a number cannot have a comma`;
+  // The label exists. Only positive string matchers are also checked for a misspelt value.
+  if (matcher === undefined || matcher.op.startsWith("!")) return undefined;
   const isSection = isFileSearch && parsers.length === 0 && SECTION_LABELS.includes(name);
   if (!isSection && !isSpeltDifferently(matcher, values)) return undefined;
   if ((await probe([...parsers, toStage(matcher)])).length > 0) return undefined;

@@ -35,6 +35,7 @@ const FILES = {
   ]),
   // A NUL after each character makes this UTF-16.
   "wide.log": "ERROR in all\r\n".replace(/./gs, "$&\0"),
+  "comma.csv": "time;message;seconds\n2024-05-14 09:30:07;a;1\n2024-05-14 09:30:08;b;2,5\n",
   "mac.log": "fine\rERROR\r",
   "pod.log": `${POD_LINE}[pod/web/proxy] 2024-05-14T09:30:08Z {"level":"info"}\n`,
 };
@@ -48,6 +49,11 @@ const COULD_NOT_CHECK = 3;
 /** The arguments of `lokits query`, with the expected exit code and stdout plus stderr. */
 const CASES: readonly { args: string[]; code: number; output: RegExp | string }[] = [
   { args: ["x", "empty.log", FAIL_ON_MATCH], code: COULD_NOT_CHECK, output: /no lines/ },
+  {
+    args: ["-s", "seconds>2", "comma.csv", FAIL_ON_MATCH],
+    code: COULD_NOT_CHECK,
+    output: /seconds has values such as "2,5", and a number cannot have a comma/,
+  },
   { args: ["x", "empty.log", FAIL_ON_MATCH, "--allow-empty"], code: 0, output: "" },
   {
     args: ['{app="x"} |= "boom"', "plain.log", FAIL_ON_MATCH],
