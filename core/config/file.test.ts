@@ -218,6 +218,9 @@ testRejects(
   "server:\n  log_level:\u00a0warn\n  log_format: json\n",
   [`line 2: ${UNICODE_SPACE_MESSAGE}`],
 );
+testRejects("a no-break space in a block's only line", "server:\n  log_level:\u00a0warn\n", [
+  `line 2: ${UNICODE_SPACE_MESSAGE}`,
+]);
 testRejects("a no-break space in front of a key", "server:\n\u00a0 log_level: warn\n", [
   `line 2: ${UNICODE_SPACE_MESSAGE}`,
 ]);

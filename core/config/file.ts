@@ -204,7 +204,8 @@ function goTypeName({ path }: BlockKeys): string {
 }
 
 function typeMismatchMessage(node: YamlNode, goType: string): string {
-  if (node.kind === "scalar") return mismatch(node, goType).message;
+  if (node.kind === "scalar")
+    return UNICODE_SPACE.test(node.text) ? UNICODE_SPACE_MESSAGE : mismatch(node, goType).message;
   return `cannot unmarshal ${node.kind === "list" ? "!!seq" : "!!map"} into ${goType}`;
 }
 
