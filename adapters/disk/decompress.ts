@@ -1,8 +1,9 @@
 /** Streaming decompression of gzip, zstd, bzip2 and xz log files. */
 
 import { spawn } from "node:child_process";
-import { PassThrough, type Readable } from "node:stream";
+import { PassThrough, type Readable, Transform } from "node:stream";
 import * as zlib from "node:zlib";
+import { ZstdFrameSplitter } from "../../core/lib/compress/zstd.ts";
 import type { ContainerFormat } from "./detect-format.ts";
 
 const PIECE_BYTES = 1 << 18;
@@ -16,11 +17,34 @@ export function decompressStream(
     case "gzip":
       return pipeThrough(source, zlib.createGunzip({ chunkSize: PIECE_BYTES }));
     case "zstd":
-      return pipeThrough(source, zlib.createZstdDecompress({ chunkSize: PIECE_BYTES }));
+      return decompressZstd(source);
     case "bzip2":
     case "xz":
       return decompressWithTool(source, format);
   }
+}
+
+/**
+ * Bun and Deno take a truncated frame for the end of the file, and Deno drops what follows a frame
+ * in the same piece.
+ */
+function decompressZstd(source: Readable): Readable {
+  const frames = new ZstdFrameSplitter();
+  const input = new Transform({
+    readableObjectMode: true,
+    // Reading further ahead slows a search down by a tenth.
+    readableHighWaterMark: 1,
+    transform(piece, _encoding, done) {
+      for (const part of frames.split(piece)) this.push(part);
+      done();
+    },
+  });
+  const output = new PassThrough({
+    highWaterMark: PIECE_BYTES,
+    flush: (done) => done(frames.isInsideFrame ? new Error("unexpected end of file") : null),
+  });
+  const decoder = zlib.createZstdDecompress({ chunkSize: PIECE_BYTES });
+  return [input, decoder, output].reduce(pipeThrough, source);
 }
 
 function pipeThrough(source: Readable, target: NodeJS.ReadWriteStream & Readable): Readable {

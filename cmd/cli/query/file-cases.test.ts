@@ -1,9 +1,11 @@
 /** Tests queries on realistic files: timestamps, compression, encodings and warnings. */
+
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { zstdCompressSync } from "node:zlib";
 import { unpack } from "../../../fixtures/unpack.ts";
 import { queryInputFiles } from "../../query/files/file-query.ts";
 import { openFiles } from "../../query/files/input-files.ts";
@@ -144,6 +146,22 @@ test("compression is detected by content, and a truncated file yields its readab
   // Only the first three characters of the line can be decompressed.
   assert.deepEqual(truncated.lines, ["202"]);
   assert.match(truncated.warnings.join(), /compressed\/trunc\.log\.gz is truncated or damaged/);
+});
+
+test("all frames of a zstd file are read, and a truncated file passes no gate", async () => {
+  const query = (stdin: Uint8Array, ...args: string[]) => lokits(["query", ...args], { stdin });
+  // A skippable frame of three bytes, such as pzstd writes before each frame.
+  const skippable = Buffer.from("502a4d1803000000aabbcc", "hex");
+  const frames = [zstdCompressSync("a 1\n"), skippable, zstdCompressSync("a 2\n")];
+  assert.equal((await query(Buffer.concat(frames), "a", "--fail-on-match")).stdout, "a 1\na 2\n");
+
+  const lines = Array.from({ length: 100_000 }, (_, index) => `line ${index}\n`);
+  const whole = zstdCompressSync(`${lines.join("")}boom\n`);
+  const truncated = whole.subarray(0, whole.length >> 1);
+  const gate = await query(truncated, "boom", "--fail-on-match");
+  assert.equal(gate.code, 3);
+  assert.match(gate.stderr, /truncated or damaged/);
+  assert.equal((await query(truncated, "-w", "line 7")).stdout, "line 7\n");
 });
 
 test("UTF-16 and byte order marks are decoded, and other bytes are preserved", async () => {

@@ -10,6 +10,7 @@ import { ENCODINGS, type EncodingName } from "../../ports/codecs.ts";
 import { fromHex } from "../bytes/binary-text.ts";
 import { fromUtf8 } from "../bytes/text.ts";
 import { portableCodecs } from "./codecs.ts";
+import { ZstdFrameSplitter } from "./zstd.ts";
 
 const NAMES = Object.keys(ENCODINGS) as EncodingName[];
 codecsContract("portable", portableCodecs, {
@@ -108,4 +109,20 @@ test("concatenated and skippable zstd frames are read", () => {
   const bytes = Uint8Array.of(...skip, ...frame, ...skip, ...frame);
   const text = portableCodecs.decompress(ENCODINGS.zstd, bytes, { maxBytes: 42 }) as Uint8Array;
   assert.equal(fromUtf8(text), SYMBOLS + SYMBOLS);
+});
+
+test("ZstdFrameSplitter cuts at the end of each frame, however the stream is divided", () => {
+  // A frame with a checksum, a skippable one, and one with a run-length block.
+  const frames = [RECORDED.zstd, "512a4d1803000000aabbcc", "28b52ffd003803001041"];
+  const bytes = fromHex(frames.join(""));
+  const frameEnds = frames.map((_, index) => frames.slice(0, index + 1).join("").length / 2);
+  for (let cut = 1; cut < bytes.length; cut++) {
+    const splitter = new ZstdFrameSplitter();
+    const parts = [...splitter.split(bytes.subarray(0, cut))];
+    assert.equal(splitter.isInsideFrame, !frameEnds.includes(cut));
+    parts.push(...splitter.split(bytes.subarray(cut)));
+    assert.equal(splitter.isInsideFrame, false);
+    const ends = parts.map((part) => part.byteOffset - bytes.byteOffset + part.length);
+    assert.deepEqual(new Set(ends), new Set([...frameEnds, cut]));
+  }
 });

@@ -1,5 +1,5 @@
 /**
- * Decodes zstd on runtimes that lack it, such as edge workers. Encoding needs a native codec. The
+ * Decodes zstd where a native codec is missing or would stop after the first of several frames. The
  * small fzstd library does the decompression, but it allocates whatever a header declares and
  * ignores checksums. This file therefore checks each frame's sizes and checksum (RFC 8878):
  *
@@ -94,6 +94,62 @@ function decodeFrame(frame: Uint8Array, maxSize: number): Uint8Array {
   return concatBytes(parts, size);
 }
 
+/** Follows the frames of a zstd stream, which `readZstdFrames` would need in one buffer. */
+export class ZstdFrameSplitter {
+  #frame: Generator<number, void, number> | undefined;
+  #bytesToPass = 0;
+
+  get isInsideFrame(): boolean {
+    return this.#frame !== undefined;
+  }
+
+  /** Yields the next piece of the stream, cut at the end of each frame. */
+  *split(piece: Uint8Array): Generator<Uint8Array> {
+    let start = 0;
+    for (let offset = 0; offset < piece.length;) {
+      const frame = (this.#frame ??= walkFrame());
+      const count = Math.min(this.#bytesToPass, piece.length - offset);
+      offset += count;
+      this.#bytesToPass -= count;
+      while (this.#bytesToPass === 0 && this.#frame !== undefined) {
+        const step = frame.next(piece[offset - 1]!);
+        if (step.done) this.#frame = undefined;
+        else this.#bytesToPass = step.value;
+      }
+      if (this.#frame === undefined) yield piece.subarray(start, (start = offset));
+    }
+    if (start < piece.length) yield piece.subarray(start);
+  }
+}
+
+/** Yields how many bytes of a frame to pass, and receives the last of them. */
+function* walkFrame(): Generator<number, void, number> {
+  function* read(count: number): Generator<number, number, number> {
+    let value = 0;
+    for (let index = 0; index < count; index++) value += (yield 1) * 256 ** index;
+    return value;
+  }
+  const magic = yield* read(MAGIC_SIZE);
+  if (magic !== MAGIC) {
+    // Anything but a skippable frame is damage, and never ends.
+    yield magic >>> 4 === SKIPPABLE ? yield* read(4) : Infinity;
+    return;
+  }
+  const descriptor = yield 1;
+  const windowBytes = descriptor & SINGLE_SEGMENT_FLAG ? 0 : 1;
+  yield windowBytes + DICTIONARY_ID_BYTES[descriptor & 3]! + countSizeBytes(descriptor);
+  for (let header = 0; (header & 1) === 0;) {
+    header = yield* read(3);
+    yield ((header >>> 1) & 3) === RLE_BLOCK ? 1 : header >>> 3;
+  }
+  if (descriptor & CHECKSUM_FLAG) yield CHECKSUM_SIZE;
+}
+
+/** The top two bits of a descriptor select the width of the content size. */
+function countSizeBytes(descriptor: number): number {
+  return [descriptor & SINGLE_SEGMENT_FLAG ? 1 : 0, 2, 4, 8][descriptor >>> 6]!;
+}
+
 /** Reads a frame from after its magic number to its end. */
 function readFrame(cursor: ByteCursor, maxSize: number): ZstdFrame {
   const start = cursor.offset - MAGIC_SIZE;
@@ -127,8 +183,8 @@ function readHeader(cursor: ByteCursor): {
   const windowByte = isSingleSegment ? 0 : cursor.u8();
   const dictionary = readLittleEndian(cursor, DICTIONARY_ID_BYTES[descriptor & 3]!);
   if (dictionary !== 0) throw new Corrupt(`zstd frame requires dictionary ${dictionary}`);
-  // The top two bits select the width of the content size. A two-byte size counts from 256.
-  const sizeBytes = [isSingleSegment ? 1 : 0, 2, 4, 8][descriptor >>> 6]!;
+  const sizeBytes = countSizeBytes(descriptor);
+  // A two-byte size counts from 256.
   const size = readLittleEndian(cursor, sizeBytes) + (sizeBytes === 2 ? 256 : 0);
   // The window byte has a five-bit exponent and a three-bit mantissa, which counts eighths.
   const base = 2 ** (10 + (windowByte >>> 3));
