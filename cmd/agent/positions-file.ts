@@ -6,6 +6,7 @@
  * has received) goes into `state.json` in the queue directory. The positions file is written first
  * and takes precedence, since promtail may have advanced it.
  */
+
 import {
   closeSync,
   existsSync,
@@ -29,7 +30,6 @@ import {
   parseUsedTimes,
   printPositions,
 } from "../../core/agent/positions.ts";
-import { decodeTextFile } from "../../core/config/decode-text-file.ts";
 import type { Item } from "../../core/config/value.ts";
 import {
   formatVersionedJson,
@@ -37,6 +37,7 @@ import {
   UnknownVersion,
 } from "../../core/lib/bytes/versioned-json.ts";
 import { type Logger, NOOP_LOGGER } from "../../core/ports/logger.ts";
+import { readTextFileSync } from "../platform/text-file.ts";
 import { errorMessage } from "./sources/source.ts";
 
 interface SavedState {
@@ -171,7 +172,7 @@ function readState(path: string, logger: Logger): SavedState {
 function readOffsets(path: string, ignoresInvalid: boolean): ReadonlyMap<string, string> {
   if (!existsSync(path)) return new Map();
   try {
-    return parsePositions(decodeTextFile(path, readFileSync(path)));
+    return parsePositions(readTextFileSync(path));
   } catch (error) {
     if (ignoresInvalid) return new Map();
     throw new Error(

@@ -3,12 +3,12 @@
  * TLS, proxies and retries. Its error messages match logcli's, because scripts may depend on them.
  */
 
-import { readFileSync } from "node:fs";
 import { type Backoff, backoffMs } from "../../core/lib/concurrency/backoff.ts";
 import type { Transport } from "../../core/lib/net/transport.ts";
 import { fetchWithTransport } from "../platform/network.ts";
 import { resolveProxy } from "../platform/proxy.ts";
 import { isStderrTerminal } from "../platform/standard-streams.ts";
+import { readTextFileSync } from "../platform/text-file.ts";
 import { VERSION } from "../platform/version.ts";
 import { UsageError } from "../terminal/flags.ts";
 import { logToStderr } from "../terminal/stderr-log.ts";
@@ -389,7 +389,7 @@ function chooseProxy(options: ClientOptions): string | undefined {
 /** Reads the file given by a flag such as `--ca-cert`. Throws UsageError if it is unreadable. */
 function readOptionFile(name: string, path: string): string {
   try {
-    return readFileSync(path, "utf8");
+    return readTextFileSync(path);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     throw new UsageError(`--${name} ${path} cannot be read: ${reason}`);

@@ -4,12 +4,10 @@
  * proxy. Secret files are reread for each request, so that they can be rotated.
  */
 
-import { readFileSync } from "node:fs";
 import { unescape as decoded } from "node:querystring";
 import { parseTokenResponse, TOKEN_TIMEOUT_MS } from "../../adapters/objstore/token.ts";
 import { systemClock } from "../../adapters/runtime/bun/clock.ts";
 import { asString } from "../../core/agent/config/values.ts";
-import { decodeTextFile } from "../../core/config/decode-text-file.ts";
 import type { Item } from "../../core/config/value.ts";
 import { unlessAborted } from "../../core/lib/concurrency/unless-aborted.ts";
 import type { Transport } from "../../core/lib/net/transport.ts";
@@ -19,12 +17,13 @@ import {
 } from "../../core/storage/objstore/refreshing-credential.ts";
 import { fetchWithTransport } from "./network.ts";
 import { resolveProxy } from "./proxy.ts";
+import { readTextFileSync } from "./text-file.ts";
 
 /** Returns the setting `key`, or else the content of the file named by `<key>_file`. */
 export function readSecret(settings: Item, key: string): string {
   const inline = asString(settings[key]);
   const file = asString(settings[`${key}_file`]);
-  return inline !== "" || file === "" ? inline : decodeTextFile(file, readFileSync(file)).trim();
+  return inline !== "" || file === "" ? inline : readTextFileSync(file).trim();
 }
 
 function encodeBasicAuth(user: string, password: string): string {

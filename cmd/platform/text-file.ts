@@ -1,4 +1,5 @@
 /** Reads configuration files as text. */
+import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { decodeTextFile } from "../../core/config/decode-text-file.ts";
 
@@ -8,4 +9,8 @@ import { decodeTextFile } from "../../core/config/decode-text-file.ts";
  */
 export async function readTextFile(path: string): Promise<string> {
   return decodeTextFile(path, await readFile(path));
+}
+
+export function readTextFileSync(path: string): string {
+  return decodeTextFile(path, readFileSync(path));
 }

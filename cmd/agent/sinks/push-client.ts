@@ -2,12 +2,13 @@
  * The HTTP client with which the log-shipping agent posts a batch of lines to Loki's push API. It
  * makes a single attempt and reports the outcome. Retrying is left to the caller.
  */
-import { readFileSync } from "node:fs";
+
 import type { ClientConfig } from "../../../core/agent/config/client.ts";
 import type { Post, PushResult } from "../../../core/agent/sender.ts";
 import { IDEMPOTENCY_HEADER } from "../../../core/ingest/distributor/idempotency.ts";
 import { describeConnectionError } from "../../client/response.ts";
 import { HttpClient } from "../../platform/http-client.ts";
+import { readTextFileSync } from "../../platform/text-file.ts";
 import { VERSION } from "../../platform/version.ts";
 
 /** How long shutdown waits for servers that are still accepting pushes. */
@@ -50,7 +51,7 @@ export function createPushClient({
     if (id !== "") request.headers.set(IDEMPOTENCY_HEADER, `"${id}"`);
     try {
       for (const { name, text, isFile } of httpHeaders) {
-        const value = isFile ? readFileSync(text, "utf8").trim() : text;
+        const value = isFile ? readTextFileSync(text).trim() : text;
         // Validate the value here, because the error thrown by `append` would include the secret.
         if (INVALID_HEADER_CHARACTER.test(value))
           return { status: NO_USABLE_RESPONSE, text: `http_headers: ${name} has an invalid value` };

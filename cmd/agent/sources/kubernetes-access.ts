@@ -2,13 +2,14 @@
  * Resolves the Kubernetes API server's URL and credentials from the settings, a kubeconfig or the
  * pod's service account.
  */
+
 import { readFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { asString, nodeAt } from "../../../core/agent/config/values.ts";
-import { decodeTextFile } from "../../../core/config/decode-text-file.ts";
 import type { Item } from "../../../core/config/value.ts";
 import { readYaml, type YamlNode } from "../../../core/config/yaml.ts";
 import { formatAuthority } from "../../../core/ports/http-server.ts";
+import { readTextFileSync } from "../../platform/text-file.ts";
 
 export interface ApiAccess {
   readonly url: string;
@@ -62,7 +63,7 @@ export function resolveApiAccess(
 }
 
 function readKubeconfig(file: string): ApiAccess {
-  const { root } = readYaml(decodeTextFile(file, readFileSync(file)));
+  const { root } = readYaml(readTextFileSync(file));
   // Looks up a list such as `users: [{name, user: {…}}]` by name, and returns the inner object.
   const findNamed = (kind: string, name: string) => {
     const list = nodeAt(root, `${kind}s`);

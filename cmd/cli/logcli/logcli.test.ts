@@ -375,7 +375,8 @@ test("errors use logcli's wording, and commands accept the global flags", async 
 
 test("flags set the tenant, tags, token and custom headers", async () => {
   await inFolder(async (cwd) => {
-    await Bun.write(join(cwd, "token"), "s3cret\n");
+    // Windows PowerShell's `>` writes UTF-16.
+    await Bun.write(join(cwd, "token"), Buffer.from("\ufeffs3cret\r\n", "utf16le"));
     await withStubServer({ status: "success" }, async (addrFlags, requests) => {
       const flags = ["--org-id", "t1", "--query-tags", "Source=ci", "--header", "X-Own: yes"];
       const auth = ["--bearer-token-file", "token", "--auth-header", "X-Auth"];

@@ -1,6 +1,5 @@
 /** Wires OpenID Connect login from the `auth.oidc` block. */
 
-import { readFile } from "node:fs/promises";
 import { fetchBounded } from "../../../adapters/jwt/bounded-fetch.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { acceptsOidc } from "../../../core/config/validate-auth.ts";
@@ -17,6 +16,7 @@ import type { LoginRouteDeps } from "../../../core/server/routes/login-routes.ts
 import { withKeysInError } from "../../platform/error-keys.ts";
 import { systemFetch } from "../../platform/network.ts";
 import { runtime } from "../../platform/runtime.ts";
+import { readTextFile } from "../../platform/text-file.ts";
 import { readGroups, readPermission } from "./credentials.ts";
 
 const MIN_SESSION_SECRET_LENGTH = 32;
@@ -67,7 +67,7 @@ async function readSecret(config: Config, name: string): Promise<string> {
   const fileKey = `auth.oidc.${name}_file`;
   const file = config.text(fileKey);
   if (file === "") return config.text(`auth.oidc.${name}`);
-  return (await withKeysInError(fileKey, () => readFile(file, "utf8"))).trim();
+  return (await withKeysInError(fileKey, () => readTextFile(file))).trim();
 }
 
 async function connect(

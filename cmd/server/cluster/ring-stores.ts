@@ -3,7 +3,6 @@
  * each role. Each ring's `kvstore` block selects memberlist (gossip), Consul or etcd.
  */
 
-import { readFileSync } from "node:fs";
 import { consulKeyValue } from "../../../adapters/cluster/consul/consul.ts";
 import { etcdKeyValue } from "../../../core/cluster/ring/etcd.ts";
 import { KvRingStore } from "../../../core/cluster/ring/kv-store.ts";
@@ -15,6 +14,7 @@ import { loadSystemCaCertificates } from "../../platform/ca-certificates.ts";
 import { systemFetch } from "../../platform/network.ts";
 import { meteredConsul } from "../../platform/request-metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
+import { readTextFileSync } from "../../platform/text-file.ts";
 import { type Gossip, type GossipDeps, openGossip } from "./gossip.ts";
 import { readGrpcClientTls } from "./grpc.ts";
 
@@ -80,7 +80,7 @@ export async function openConsulOrEtcd(
 function consulToken(
   { CONSUL_HTTP_TOKEN_FILE: file, CONSUL_HTTP_TOKEN: token } = process.env,
 ): string {
-  return (file && readFileSync(file, "utf8").trim()) || token || "";
+  return (file && readTextFileSync(file).trim()) || token || "";
 }
 
 function openConsul(config: Config, block: string): KeyValueStore {

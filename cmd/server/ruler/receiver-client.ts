@@ -4,7 +4,6 @@
  * AD tokens (`azuread`) and custom headers (`http_headers`).
  */
 
-import { readFileSync } from "node:fs";
 import { Signer } from "../../../adapters/objstore/s3/sign.ts";
 import type { TokenSource } from "../../../adapters/objstore/token.ts";
 import type { Item } from "../../../core/config/value.ts";
@@ -16,6 +15,7 @@ import type { AwsCredentials } from "../../../core/storage/objstore/s3-credentia
 import { awsCredentials, azureCredentials } from "../../platform/cloud-identity.ts";
 import { HttpClient } from "../../platform/http-client.ts";
 import { runtime } from "../../platform/runtime.ts";
+import { readTextFileSync } from "../../platform/text-file.ts";
 
 /** Where AKS mounts a workload's token. */
 const AZURE_TOKEN_FILE = "/var/run/secrets/azure/tokens/azure-identity-token";
@@ -81,7 +81,7 @@ function extraHeaders(httpConfig: Item): Record<string, string> {
     const [, name, kind] = /^http_headers\.(.+)\.(\w+)$/.exec(key) ?? [];
     if (name === undefined) continue;
     for (const value of [values].flat().map(String))
-      headers.append(name, kind === "files" ? readFileSync(value, "utf8").trim() : value);
+      headers.append(name, kind === "files" ? readTextFileSync(value).trim() : value);
   }
   return Object.fromEntries(headers);
 }
