@@ -55,11 +55,10 @@ export function translateErrors<T>(work: () => T): T {
   }
 }
 
-// Schema migrations of the delete request database, tracked in `user_version`. Files from Loki and
-// from the first release have version 0.
+// Schema migrations of the delete request database, tracked in `user_version`. A file without a
+// version, such as Loki's, has version 0.
 //
-// A migration must keep the file usable by earlier releases, to allow rollback. `core/FORMATS.md`
-// lists any exception.
+// The release before must be able to go on with the file, or `core/FORMATS.md` says how to go back.
 
 /** Entry n migrates version n to version n + 1. */
 const MIGRATIONS: readonly (readonly string[])[] = [SCHEMA];
