@@ -104,9 +104,8 @@ class NodeSqliteFile implements SqliteFile {
         work();
         this.exec("COMMIT");
       } catch (error) {
-        // Some errors roll back by themselves. Older runtimes lack `isTransaction`, so undefined
-        // counts as open.
-        if (this.#file.isTransaction !== false) this.exec("ROLLBACK");
+        // Some errors roll back by themselves.
+        if (this.#file.isTransaction) this.exec("ROLLBACK");
         throw error;
       }
     };

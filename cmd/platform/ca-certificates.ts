@@ -34,9 +34,6 @@ export async function loadSystemCaCertificates(url = "https:"): Promise<string |
 
 async function install(): Promise<string | undefined> {
   const tls = await import("node:tls");
-  // Older Node and Deno releases lack this API. Their users must set NODE_EXTRA_CA_CERTS or
-  // DENO_CERT.
-  if (typeof tls.setDefaultCACertificates !== "function") return undefined;
   const { X509Certificate } = await import("node:crypto");
   const stripNewlines = (pem: string) => pem.replaceAll("\n", "");
   const trusted = new Map(tls.getCACertificates("default").map((pem) => [stripNewlines(pem), pem]));

@@ -1,6 +1,6 @@
 /**
- * Starts Cloudflare's workerd with its R2 simulator. Miniflare needs a newer Node than lokits does,
- * so it is not a dependency; `.ci/run` installs it.
+ * Starts Cloudflare's workerd with its R2 simulator. Miniflare is large and few tests need it, so it
+ * is not a dependency; `.ci/run` installs it.
  */
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";

@@ -12,8 +12,5 @@ export function release(bytes: Uint8Array): void {
   const isExclusive = byteOffset === 0 && buffer.byteLength - byteLength <= MAX_SLACK;
   // Small buffers are often slices of a pool in the runtime.
   if (byteLength < MIN_SIZE || !isExclusive || !(buffer instanceof ArrayBuffer)) return;
-  // `transfer` is newer than our TypeScript lib. On older runtimes the garbage collector frees it.
-  (buffer as Transferable).transfer?.(0);
+  buffer.transfer(0);
 }
-
-type Transferable = ArrayBuffer & { transfer?(size: number): ArrayBuffer };
