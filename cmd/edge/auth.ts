@@ -8,7 +8,6 @@ import { workerClock as clock } from "../../adapters/runtime/web/clock.ts";
 import { webPasswords } from "../../adapters/runtime/web/passwords.ts";
 import type { Config } from "../../core/config/config.ts";
 import { acceptsOidc, hasAuthentication } from "../../core/config/validate-auth.ts";
-import { toHex } from "../../core/lib/bytes/binary-text.ts";
 import { sha256 } from "../../core/lib/bytes/digest.ts";
 import { BadRequest } from "../../core/model/errors.ts";
 import { SINGLE_TENANT } from "../../core/model/tenant.ts";
@@ -66,7 +65,7 @@ export async function createEdgeAuth(
   if (settings.users.some(({ passwordHash }) => passwordHash.startsWith("$argon2")))
     throw new BadRequest(ARGON2_MESSAGE);
   const adminTokens = token === undefined ? [] : [await createAdminToken(token)];
-  const salt = toHex(systemRandom.bytes(16));
+  const salt = systemRandom.bytes(16).toHex();
   const authSettings = { ...settings, tokens: [...settings.tokens, ...adminTokens] };
   const authenticatorDeps = { ...deps, clock, passwords: webPasswords, salt };
   return createAuthMiddleware({

@@ -7,7 +7,6 @@
  * before it. Only a few puts may be in flight, so a slow sink blocks the sources.
  */
 
-import { toHex } from "../lib/bytes/binary-text.ts";
 import { rawText } from "../lib/bytes/raw-text.ts";
 import { ChangeNotifier } from "../lib/concurrency/change-notifier.ts";
 import type { Clock, Random } from "../ports/clock.ts";
@@ -249,7 +248,7 @@ export class EntryProcessor {
     const positions = this.#takePositions();
     const batches = this.#batcher
       .take()
-      .map((batch) => ({ ...batch, id: toHex(random.bytes(16)) }));
+      .map((batch) => ({ ...batch, id: random.bytes(16).toHex() }));
     this.#oldestUnflushedMs = undefined;
     if (batches.length === 0 && positions.size === 0) return;
     const put: Promise<void> = this.#options.put(batches, positions).then((isAccepted) => {

@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { fromBase64, toBase64 } from "../lib/bytes/binary-text.ts";
+import { fromBase64 } from "../lib/bytes/binary-text.ts";
 import { rawBytes, rawText } from "../lib/bytes/raw-text.ts";
 import { sprigFunctions } from "../lib/template/sprig/sprig.ts";
 import { NOOP_LOGGER } from "../ports/logger.ts";
@@ -218,7 +218,7 @@ function groupStreams(entries: readonly Entry[], defaultTenant: string | undefin
     }
     // The recording has "now" for a line that is stamped with the time at which it was read.
     const isNow = time >= NOW && time < NOW + HOUR;
-    const text = line.isWellFormed() ? line : { base64: toBase64(rawBytes(line)) };
+    const text = line.isWellFormed() ? line : { base64: rawBytes(line).toBase64() };
     const pairs = [...(metadata ?? [])].sort(([a], [b]) => (a < b ? -1 : 1));
     const shown = isNow ? "now" : `${time}`;
     stream.values.push(metadata ? [shown, text, pairs] : [shown, text]);

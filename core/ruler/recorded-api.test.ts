@@ -11,7 +11,6 @@ import {
   type RecordedResponse,
   withPlaceholders,
 } from "../../fixtures/ruler/recorded.ts";
-import { toHex } from "../lib/bytes/binary-text.ts";
 
 interface Session {
   readonly name: string;
@@ -124,6 +123,6 @@ const DELIBERATE_DIFFERENCES: readonly DeliberateDifference[] = [
 async function readRuleObjectsAsHex({ objects }: RulerHarness): Promise<Record<string, string>> {
   const hexByKey: Record<string, string> = {};
   for await (const { key } of objects.list("rules/"))
-    hexByKey[key] = toHex((await objects.get(key))!);
+    hexByKey[key] = (await objects.get(key))!.toHex();
   return hexByKey;
 }

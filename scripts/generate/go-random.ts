@@ -10,7 +10,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { nextSeed } from "../../core/cluster/ring/go-random.ts";
-import { toBase64 } from "../../core/lib/bytes/binary-text.ts";
 
 const LONG_LAG = 607;
 const SHORT_LAG = 273;
@@ -85,7 +84,7 @@ for (let term = 0; term < LONG_LAG; term++) {
   state[getStateIndex(STEPS + BigInt(term))] = toUint64(sum);
 }
 
-const text = toBase64(new Uint8Array(state.buffer));
+const text = new Uint8Array(state.buffer).toBase64();
 const path = join(import.meta.dirname, "../../core/cluster/ring/random-state.gen.ts");
 writeFileSync(
   path,

@@ -13,7 +13,6 @@ import { GossipMember } from "../../../core/cluster/memberlist/member.ts";
 import { MESSAGE_TYPE } from "../../../core/cluster/memberlist/messages.ts";
 import { writeMsgpack } from "../../../core/cluster/memberlist/msgpack.ts";
 import { LAN_GOSSIP_SETTINGS } from "../../../core/cluster/memberlist/settings.ts";
-import { toBase64 } from "../../../core/lib/bytes/binary-text.ts";
 import { utf8 } from "../../../core/lib/bytes/text.ts";
 import { ByteWriter } from "../../../core/lib/bytes/writer.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
@@ -43,7 +42,7 @@ class Serf {
   private constructor(name: string, ports: readonly [number, number], key: Uint8Array | undefined) {
     this.address = `${host}:${ports[0]}`;
     this.#rpcFlag = `-rpc-addr=${host}:${ports[1]}`;
-    const encrypt = key === undefined ? [] : [`-encrypt=${toBase64(key)}`];
+    const encrypt = key === undefined ? [] : [`-encrypt=${(key).toBase64()}`];
     const nodeFlags = [`-node=${name}`, `-bind=${this.address}`];
     const args = ["agent", ...nodeFlags, this.#rpcFlag, ...encrypt];
     this.#process = spawn("serf", args, { stdio: "ignore" });

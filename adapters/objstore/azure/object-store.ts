@@ -3,7 +3,6 @@
  * list; uncommitted blocks expire by themselves.
  */
 
-import { toBase64 } from "../../../core/lib/bytes/binary-text.ts";
 import { fromUtf8, utf8 } from "../../../core/lib/bytes/text.ts";
 import type { Fetch } from "../../../core/lib/net/transport.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
@@ -138,7 +137,7 @@ class AzureDriver implements StoreDriver {
 
   async putPart(location: PartLocation, part: Payload, attempt: Attempt): Promise<WriteResult> {
     // Azure requires all block IDs of a blob to have the same length.
-    const id = toBase64(utf8(`${location.uploadId}-${String(location.number).padStart(5, "0")}`));
+    const id = utf8(`${location.uploadId}-${String(location.number).padStart(5, "0")}`).toBase64();
     const query = { comp: "block", blockid: id };
     const headers = { "content-md5": part.md5 };
     await this.#send("PUT", location, attempt, { query, headers, body: part.bytes });

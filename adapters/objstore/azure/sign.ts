@@ -3,7 +3,6 @@
  * specification.
  */
 
-import { toBase64 } from "../../../core/lib/bytes/binary-text.ts";
 import { hmacSha256 } from "../../../core/lib/bytes/digest.ts";
 
 export interface RequestToSign {
@@ -27,7 +26,7 @@ const POSITIONAL_HEADERS = [
 /** Returns the value of the Authorization header for a request. */
 export function signWithAccountKey(account: string, key: string, call: RequestToSign): string {
   const signature = hmacSha256(Buffer.from(atob(key), "latin1"), textToSign(account, call));
-  return `SharedKey ${account}:${toBase64(signature)}`;
+  return `SharedKey ${account}:${(signature).toBase64()}`;
 }
 
 function textToSign(account: string, { method, url, headers, size }: RequestToSign): string {

@@ -7,7 +7,6 @@
  *     key                HMAC of day, region, service and "aws4_request", each keyed by the one before
  */
 
-import { toHex } from "../../../core/lib/bytes/binary-text.ts";
 import { hmacSha256, sha256Hex } from "../../../core/lib/bytes/digest.ts";
 import { utf8 } from "../../../core/lib/bytes/text.ts";
 import type { StaticKeys } from "../../../core/storage/objstore/s3-url.ts";
@@ -69,7 +68,7 @@ export class Signer {
     const scope = `${time.slice(0, 8)}/${region}/${this.#service}/aws4_request`;
     const hash = sha256Hex(`${canonical}\n${signed}\n${bodyHash}`);
     const key = this.#signingKey(keys.secretAccessKey, scope);
-    const signature = toHex(hmacSha256(key, `AWS4-HMAC-SHA256\n${time}\n${scope}\n${hash}`));
+    const signature = hmacSha256(key, `AWS4-HMAC-SHA256\n${time}\n${scope}\n${hash}`).toHex();
     headers["authorization"] =
       `AWS4-HMAC-SHA256 Credential=${keys.accessKeyId}/${scope}, SignedHeaders=${signed}, Signature=${signature}`;
     return headers;

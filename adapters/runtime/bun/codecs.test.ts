@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fromHex } from "../../../core/lib/bytes/binary-text.ts";
 import { utf8 } from "../../../core/lib/bytes/text.ts";
 import { portableCodecs } from "../../../core/lib/compress/codecs.ts";
 import { concatBytes } from "../../../core/lib/compress/concat.ts";
@@ -30,7 +29,7 @@ test("native and portable codecs decompress each other's output", async () => {
 
 test("gzip has Loki's header, and several members in a row are read", () => {
   const compressed = bunCodecs.compress(ENCODINGS.gzip, utf8("abc")) as Uint8Array;
-  assert.deepEqual(compressed.subarray(0, 10), fromHex("1f8b080000096e8800ff"));
+  assert.deepEqual(compressed.subarray(0, 10), Uint8Array.fromHex("1f8b080000096e8800ff"));
   const twice = Uint8Array.of(...compressed, ...compressed);
   assert.deepEqual(bunCodecs.decompress(ENCODINGS.gzip, twice, { maxBytes: 6 }), utf8("abcabc"));
 });

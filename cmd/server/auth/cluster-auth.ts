@@ -17,7 +17,6 @@ import { ClusterSecret, MEMBER_HEADER } from "../../../core/cluster/rpc/cluster-
 import type { Config } from "../../../core/config/config.ts";
 import { splitTargets } from "../../../core/config/targets.ts";
 import { hasAuthentication, hasClusterSecret } from "../../../core/config/validate-auth.ts";
-import { toHex } from "../../../core/lib/bytes/binary-text.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { isOwnerOnly } from "./owner-only.ts";
@@ -59,7 +58,7 @@ async function createClusterAuth(config: Config): Promise<ClusterAuth> {
   const usesRandomSecret = closesPortsWhileAlone(config);
   if (!usesRandomSecret && !hasClusterSecret(config)) return NO_SECRET;
   // A random secret locks out all other processes, while this process can still call itself.
-  const text = usesRandomSecret ? toHex(runtime.random.bytes(32)) : await readSecret(config);
+  const text = usesRandomSecret ? runtime.random.bytes(32).toHex() : await readSecret(config);
   const secret = new ClusterSecret(text, runtime.clock);
   const keyring = await Keyring.fromKeys(secret.gossipKeys(), runtime.random);
   const mode = config.text("cluster_auth.mode") as EncryptionMode;

@@ -11,7 +11,6 @@ import {
   isPasswordHash,
 } from "../../../core/config/validate-auth.ts";
 import type { Item } from "../../../core/config/value.ts";
-import { fromHex } from "../../../core/lib/bytes/binary-text.ts";
 import { sha256 } from "../../../core/lib/bytes/digest.ts";
 import { createExpiryClock } from "../../../core/lib/concurrency/expiry-clock.ts";
 import type { Fetch } from "../../../core/lib/net/transport.ts";
@@ -123,7 +122,7 @@ async function readToken(item: Item, index: number, read: ReadText): Promise<Sto
   const file = String(item["token_file"]);
   const grants = createGrants(readItemPermission(item, `auth.tokens[${index}]`));
   const name = String(item["name"]) || `tokens[${index}]`;
-  if (hex !== "") return { name, digest: fromHex(hex), grants };
+  if (hex !== "") return { name, digest: Uint8Array.fromHex(hex), grants };
   const token = (await read(file)).trim();
   if (token.length < MIN_TOKEN_LENGTH) {
     throw new Error(

@@ -14,7 +14,6 @@ import { MEMBER_HEADER } from "../../../core/cluster/rpc/cluster-secret.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { ListenerBlock } from "../../../core/config/tls.ts";
 import { hasAuthentication } from "../../../core/config/validate-auth.ts";
-import { toHex } from "../../../core/lib/bytes/binary-text.ts";
 import { isLoopback, parseNetwork } from "../../../core/lib/net/addresses.ts";
 import type { HttpListener, ListenOptions } from "../../../core/ports/http-server.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
@@ -238,7 +237,7 @@ async function openAuthenticator(
     "sign-in",
     async (read) => {
       const settings = await loader.loadSettings(read);
-      const salt = toHex(runtime.random.bytes(16));
+      const salt = runtime.random.bytes(16).toHex();
       if (authenticator !== undefined) authenticator.replace(settings);
       else authenticator = new Authenticator(settings, { clock, logger, meter, passwords, salt });
     },

@@ -12,7 +12,6 @@ import { dirname } from "node:path";
 import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
 import { getPeer } from "../../../adapters/runtime/bun/serve-tls.ts";
 import type { Config } from "../../../core/config/config.ts";
-import { toHex } from "../../../core/lib/bytes/binary-text.ts";
 import { equalDigests, sha256, sha256Hex } from "../../../core/lib/bytes/digest.ts";
 import { fromUtf8, utf8 } from "../../../core/lib/bytes/text.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
@@ -132,7 +131,7 @@ async function readOrCreateToken(folder: string): Promise<string> {
 }
 
 function generateToken(): string {
-  return toHex(runtime.random.bytes(20));
+  return runtime.random.bytes(20).toHex();
 }
 
 /** Compares in constant time. */

@@ -1,7 +1,6 @@
 /** Compares the encoding of messages byte for byte with Go's memberlist. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fromHex, toHex } from "../../lib/bytes/binary-text.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { Envelope } from "./envelope.ts";
 import { Keyring } from "./keyring.ts";
@@ -43,8 +42,8 @@ const VECTORS: readonly (readonly [GossipMessage, string])[] = [
 
 test("encodeMessage() and decodeMessage() agree with memberlist", () => {
   for (const [message, hex] of VECTORS) {
-    assert.equal(toHex(encodeMessage(message)), hex, message.kind);
-    assert.deepEqual(decodeMessage(fromHex(hex)), message);
+    assert.equal(encodeMessage(message).toHex(), hex, message.kind);
+    assert.deepEqual(decodeMessage(Uint8Array.fromHex(hex)), message);
   }
 });
 
@@ -53,18 +52,18 @@ test("encodePushPull() and decodePushPull() agree with memberlist", () => {
     "0683a44a6f696ec3a54e6f64657301ac5573657253746174654c656e0387a441646472a40a000001ab496e6361726e6174696f6e01a44d657461c0a44e616d65a26e31a4506f7274cd1f0aa5537461746500a356736ea6010502000000010203";
   const nodes = [{ name: "n1", incarnation: 1, state: "alive" as const, ...nodeFields }];
   const state: PushPull = { join: true, nodes, userState: Uint8Array.of(1, 2, 3) };
-  assert.equal(toHex(encodePushPull(state)), hex);
-  assert.deepEqual(decodePushPull(fromHex(hex)), state);
+  assert.equal(encodePushPull(state).toHex(), hex);
+  assert.deepEqual(decodePushPull(Uint8Array.fromHex(hex)), state);
   for (let size = 1; size < hex.length / 2; size++)
-    assert.throws(() => decodePushPull(fromHex(hex).subarray(0, size)), /ends early/);
+    assert.throws(() => decodePushPull(Uint8Array.fromHex(hex).subarray(0, size)), /ends early/);
 });
 
 test("compressed and compound messages match memberlist's bytes", () => {
   const compressed = compressMessage(utf8("a".repeat(20)));
-  assert.equal(toHex(compressed), "0982a4416c676f00a3427566a900c3081c48b060c180");
+  assert.equal(compressed.toHex(), "0982a4416c676f00a3427566a900c3081c48b060c180");
   // These are two user messages (type 8).
-  const parts = [fromHex("0801"), fromHex("080203")];
-  assert.equal(toHex(encodeCompound(parts)), "0702000200030801080203");
+  const parts = [Uint8Array.fromHex("0801"), Uint8Array.fromHex("080203")];
+  assert.equal(encodeCompound(parts).toHex(), "0702000200030801080203");
   for (const options of [
     { compress: true, crc: true },
     { compress: false, crc: false },
@@ -79,7 +78,7 @@ test("Envelope writes labels and encryption that memberlist reads", async () => 
   const key = utf8("0123456789abcdef");
   const random = { int: () => 0, bytes: () => utf8("nonce-12byte") };
   const keyring = await Keyring.fromKeys([key], random);
-  const text = fromHex("086869");
+  const text = Uint8Array.fromHex("086869");
   // Each row has the encryption version, the cluster label and the encrypted `text`.
   const vectors = [
     [
@@ -96,25 +95,28 @@ test("Envelope writes labels and encryption that memberlist reads", async () => 
     [1, "lbl", "016e6f6e63652d313262797465aafb1a0ba372baf3a70bf6dd70b8d58d47d780"],
   ] as const;
   for (const [version, label, hex] of vectors) {
-    assert.equal(toHex(await keyring.encrypt(text, utf8(label), version)), hex);
-    assert.deepEqual(await keyring.decrypt(fromHex(hex), utf8(label)), text);
+    assert.equal((await keyring.encrypt(text, utf8(label), version)).toHex(), hex);
+    assert.deepEqual(await keyring.decrypt(Uint8Array.fromHex(hex), utf8(label)), text);
   }
   // A stream has the `encrypt` type byte, the size and the encrypted message. This omits the final
   // authentication tag, which depends on the label.
   const stream = "0a00000020016e6f6e63652d313262797465aafb1a";
   assert.equal(
-    toHex(await new Envelope({ label: "", keyring }).wrapStream(text)),
+    (await new Envelope({ label: "", keyring }).wrapStream(text)).toHex(),
     `${stream}320302712fa12c40cb60be1085154ce8`,
   );
   const labelled = await new Envelope({ label: "lbl", keyring }).wrapStream(text);
   // `f4036c626c` is the label header: its type byte, the length 3 and "lbl".
-  assert.equal(toHex(labelled), `f4036c626c${stream}f122c5813a46a91f6114eb304c518279`);
+  assert.equal(labelled.toHex(), `f4036c626c${stream}f122c5813a46a91f6114eb304c518279`);
   assert.deepEqual(await new Envelope({ label: "lbl", keyring }).unwrapStream(labelled), text);
   const unencrypted = new Envelope({ label: "lbl" });
-  assert.equal(toHex(await unencrypted.wrapPacket(fromHex("0801"))), "f4036c626c0801");
-  await assert.rejects(unencrypted.unwrapPacket(fromHex("0801")), /another label/);
+  assert.equal(
+    (await unencrypted.wrapPacket(Uint8Array.fromHex("0801"))).toHex(),
+    "f4036c626c0801",
+  );
+  await assert.rejects(unencrypted.unwrapPacket(Uint8Array.fromHex("0801")), /another label/);
   await assert.rejects(
-    new Envelope({ label: "" }).unwrapPacket(fromHex("f4036c626c0801")),
+    new Envelope({ label: "" }).unwrapPacket(Uint8Array.fromHex("f4036c626c0801")),
     /another label/,
   );
 });

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { extractPacket, recordedConnections } from "../../../fixtures/gossip/capture.ts";
-import { toHex } from "../../lib/bytes/binary-text.ts";
 import { encodeMessage, type GossipMessage, MESSAGE_TYPE } from "./messages.ts";
 import {
   compressMessage,
@@ -30,8 +29,8 @@ test("recorded packets round-trip byte for byte", () => {
     const inner = crc ? packet.subarray(5) : packet;
     const plain = inner[0] === MESSAGE_TYPE.compress ? decompressMessage(inner, MAX_SIZE) : inner;
     const [reencoded] = encodePackets([plain], { compress: true, crc });
-    assert.equal(toHex(reencoded!), toHex(packet), `at ${connection.atMs} ms`);
-    if (messages.length === 1) assert.equal(toHex(encodeMessage(messages[0]!)), toHex(plain));
+    assert.equal(reencoded!.toHex(), packet.toHex(), `at ${connection.atMs} ms`);
+    if (messages.length === 1) assert.equal(encodeMessage(messages[0]!).toHex(), plain.toHex());
   }
   assert.deepEqual(counts, { ack: 4, alive: 16, dead: 4, ping: 4, user: 332 });
 });
@@ -44,9 +43,9 @@ test("recorded push/pulls round-trip byte for byte", () => {
     for (const bytes of [client.subarray(1), server]) {
       if (bytes.length === 0) continue;
       const plain = decompressMessage(bytes, MAX_SIZE);
-      assert.equal(toHex(compressMessage(plain)), toHex(bytes));
+      assert.equal(compressMessage(plain).toHex(), bytes.toHex());
       const reencoded = encodePushPull(decodePushPull(plain));
-      assert.equal(toHex(reencoded), toHex(plain), `at ${atMs} ms`);
+      assert.equal(reencoded.toHex(), plain.toHex(), `at ${atMs} ms`);
       count++;
     }
   }

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { extractPacket, recordedConnections } from "../../../fixtures/gossip/capture.ts";
-import { fromHex, toHex } from "../../lib/bytes/binary-text.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
@@ -30,18 +29,18 @@ const LEFT_HEX = "0a250a0a696e6765737465722d3012170a0d31302e302e302e313a39303935
 
 test("encodeDesc() and decodeDesc() agree with Loki", () => {
   const desc: RingDesc = new Map([["ingester-0", instance]]);
-  assert.equal(toHex(encodeDesc(desc)), ACTIVE_HEX);
-  assert.deepEqual(decodeDesc(fromHex(ACTIVE_HEX)), desc);
-  const left = decodeDesc(fromHex(LEFT_HEX));
+  assert.equal(encodeDesc(desc).toHex(), ACTIVE_HEX);
+  assert.deepEqual(decodeDesc(Uint8Array.fromHex(ACTIVE_HEX)), desc);
+  const left = decodeDesc(Uint8Array.fromHex(LEFT_HEX));
   assert.equal(left.get("ingester-0")!.state, "LEFT");
-  assert.equal(toHex(encodeDesc(left)), LEFT_HEX);
+  assert.equal(encodeDesc(left).toHex(), LEFT_HEX);
   const codec = ringCodec(new SimClock(), 0);
   assert.deepEqual(codec.decode(codec.encode(desc)), desc);
 });
 
 test("unknown fields from newer members are preserved", () => {
   // These are protobuf fields 9 to 13. Field 11 is the read-only flag, which is also decoded.
-  const unknownFields = fromHex("4a0a696e6765737465722d30500558016204080110026a0178");
+  const unknownFields = Uint8Array.fromHex("4a0a696e6765737465722d30500558016204080110026a0178");
   const desc: RingDesc = new Map([
     ["a", { ...instance, id: "a", unknownFields, isReadOnly: true }],
   ]);
@@ -79,7 +78,7 @@ test("replaying recorded gossip reproduces the cluster's ring", () => {
     for (const message of payloads) {
       if (message.kind !== "user") continue;
       const { key, codec: id, value } = decodePair(message.payload);
-      assert.equal(toHex(encodePair(key, id, value)), toHex(message.payload));
+      assert.equal(encodePair(key, id, value).toHex(), message.payload.toHex());
       if (id === "ringDesc")
         assert.deepEqual(codec.decode(codec.encode(codec.decode(value))), codec.decode(value));
       store.handleMessage(message.payload);

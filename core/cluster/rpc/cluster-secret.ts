@@ -3,7 +3,6 @@
  * tokens for calls, and keys for encrypting gossip. The secret itself is never sent.
  */
 
-import { toHex } from "../../lib/bytes/binary-text.ts";
 import { equalDigests, hmacSha256 } from "../../lib/bytes/digest.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -59,5 +58,5 @@ export class ClusterSecret {
 }
 
 function sign(secret: string, minute: number): string {
-  return `${minute}.${toHex(hmacSha256(secret, `lokits member ${minute}`))}`;
+  return `${minute}.${(hmacSha256(secret, `lokits member ${minute}`)).toHex()}`;
 }

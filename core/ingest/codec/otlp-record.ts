@@ -2,7 +2,6 @@
  * The OpenTelemetry log record that the JSON and protobuf decoders produce, and the mapping of its
  * fields to structured metadata.
  */
-import { toHex } from "../../lib/bytes/binary-text.ts";
 import type { OtlpMap, OtlpValue } from "./otlp-value.ts";
 
 /** A nanosecond timestamp as two 32-bit halves. Zero means that it is not set. */
@@ -66,7 +65,8 @@ export function addFieldsAsMetadata(record: OtlpRecord, metadata: Map<string, st
 
 /** Formats a trace or span ID as hexadecimal. An all-zero ID counts as absent and becomes "". */
 export function hexId(bytes: Uint8Array, start: number, end: number): string {
-  for (let at = start; at < end; at++) if (bytes[at] !== 0) return toHex(bytes, start, end);
+  for (let at = start; at < end; at++)
+    if (bytes[at] !== 0) return bytes.subarray(start, end).toHex();
   return "";
 }
 

@@ -4,7 +4,6 @@
  * are written as Go's encoding/json writes them.
  */
 
-import { toBase64 } from "../../lib/bytes/binary-text.ts";
 import { compareText } from "../../lib/bytes/text.ts";
 import { formatFloat } from "../../lib/go/float.ts";
 import { quoteJsonWithoutHtmlEscapes } from "../../lib/go/json-text.ts";
@@ -54,7 +53,7 @@ export function printOtlpValue(value: OtlpValue): string {
   if (typeof value === "string") return value;
   if (typeof value === "boolean" || typeof value === "bigint") return String(value);
   if (typeof value === "number") return printDouble(value);
-  if (value instanceof Uint8Array) return toBase64(value);
+  if (value instanceof Uint8Array) return value.toBase64();
   if (textLength(value) > MAX_STRUCTURED_TEXT)
     throw tooMany("characters in one array or map", MAX_STRUCTURED_TEXT);
   return printJson(value);
@@ -89,7 +88,7 @@ function printJson(value: OtlpValue): string {
   if (value === null) return "null";
   if (typeof value === "number") return Number.isFinite(value) ? printDouble(value) : "null";
   if (typeof value === "string") return quoteJsonWithoutHtmlEscapes(value);
-  if (value instanceof Uint8Array) return `"${toBase64(value)}"`;
+  if (value instanceof Uint8Array) return `"${(value).toBase64()}"`;
   if (value instanceof Map) {
     const sorted = [...value].sort(([a], [b]) => compareText(a, b));
     const members = sorted.map(

@@ -6,7 +6,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { toRowTuples } from "../../../fixtures/push/rows.ts";
-import { fromHex } from "../../lib/bytes/binary-text.ts";
 import { ProtoWriter } from "../../lib/bytes/proto.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { runStepsSync, type Steps } from "../../lib/concurrency/steps.ts";
@@ -73,8 +72,8 @@ test("every field of a protobuf record is mapped", () => {
     .message(6, keyValue("ok", new ProtoWriter().bool(2, true)))
     .message(6, keyValue("ratio", new ProtoWriter().double(4, 0.5)))
     .uint(7, 3)
-    .bytes(9, fromHex("5b8efff798038103d269b633813fc60c"))
-    .bytes(10, fromHex("eee19b7ec3c1b174"));
+    .bytes(9, Uint8Array.fromHex("5b8efff798038103d269b633813fc60c"))
+    .bytes(10, Uint8Array.fromHex("eee19b7ec3c1b174"));
   appendFixed64(record, 11, TIME + 1n);
   // The scope's fields are: 1 name, 2 version, 3 attribute and 4 dropped count.
   const scope = new ProtoWriter().string(1, "my.lib").string(2, "1.2").uint(4, 7);

@@ -7,7 +7,6 @@ import { test } from "node:test";
 import { RECORDED_VERSIONS, recordedCalls } from "../../../fixtures/grpc/calls.ts";
 import { pushStream, type RowTuple, toRowTuples } from "../../../fixtures/push/rows.ts";
 import { PUSH_COLUMNS_PATH, PUSHER } from "../../cluster/rpc/methods.ts";
-import { toHex } from "../../lib/bytes/binary-text.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import type { Pusher } from "../../ports/pusher.ts";
@@ -32,7 +31,7 @@ test("recorded pushes re-encode to identical bytes", () => {
         const set = labels.get(labelText);
         return { labels: set.labels, labelText: set.text, rows };
       });
-      assert.equal(toHex(encodePush(streams)), toHex(bytes));
+      assert.equal(encodePush(streams).toHex(), bytes.toHex());
       count++;
     }
   }

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Corrupt } from "../../model/errors.ts";
-import { fromBase64, fromHex, toBase64, toHex } from "./binary-text.ts";
+import { fromBase64 } from "./binary-text.ts";
 import { crc32c } from "./crc32c.ts";
 import { ByteCursor } from "./cursor.ts";
 import { searchBytes } from "./search.ts";
@@ -53,7 +53,7 @@ test("varint64 round-trips both as a BigInt and as 32-bit halves", () => {
     bigintWriter.varint64(value);
     lanesWriter.varint64From(lanes, row);
   });
-  assert.equal(toHex(bigintWriter.take()), toHex(lanesWriter.take()));
+  assert.equal(bigintWriter.take().toHex(), lanesWriter.take().toHex());
 
   const bigintCursor = new ByteCursor(bigintWriter.take());
   const lanesCursor = new ByteCursor(bigintWriter.take());
@@ -71,8 +71,11 @@ test("uvarint round-trips up to 2^53 and rejects larger values", () => {
     out.uvarint(value);
     assert.equal(new ByteCursor(out.take()).uvarint(), value);
   }
-  assert.throws(() => new ByteCursor(fromHex("ffffffffffffffffff01")).uvarint(), Corrupt);
-  assert.throws(() => new ByteCursor(fromHex("80")).uvarint(), Corrupt);
+  assert.throws(
+    () => new ByteCursor(Uint8Array.fromHex("ffffffffffffffffff01")).uvarint(),
+    Corrupt,
+  );
+  assert.throws(() => new ByteCursor(Uint8Array.fromHex("80")).uvarint(), Corrupt);
 });
 
 test("a cursor never reads past its end", () => {
@@ -119,7 +122,7 @@ test("compareText() orders by code point", () => {
 
 test("base64 and hex round-trip", () => {
   const bytes = Uint8Array.from({ length: 256 }, (_, index) => index);
-  assert.deepEqual(fromBase64(toBase64(bytes)), bytes);
-  assert.deepEqual(fromHex(toHex(bytes)), bytes);
+  assert.deepEqual(fromBase64(bytes.toBase64()), bytes);
+  assert.deepEqual(Uint8Array.fromHex(bytes.toHex()), bytes);
   assert.equal(fromBase64("*"), undefined);
 });

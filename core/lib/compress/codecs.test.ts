@@ -7,7 +7,6 @@ import { test } from "node:test";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
 import { codecsContract } from "../../ports/codecs.contract.ts";
 import { ENCODINGS, type EncodingName } from "../../ports/codecs.ts";
-import { fromHex } from "../bytes/binary-text.ts";
 import { fromUtf8 } from "../bytes/text.ts";
 import { portableCodecs } from "./codecs.ts";
 import { ZstdFrameSplitter } from "./zstd.ts";
@@ -20,7 +19,7 @@ codecsContract("portable", portableCodecs, {
 
 test("gzip is written with Loki's header", async () => {
   const compressed = await portableCodecs.compress(ENCODINGS.gzip, Uint8Array.of(1));
-  assert.deepEqual(compressed.subarray(0, 10), fromHex("1f8b080000096e8800ff"));
+  assert.deepEqual(compressed.subarray(0, 10), Uint8Array.fromHex("1f8b080000096e8800ff"));
 });
 
 test("a second gzip member is decoded or rejected, never silently dropped", async () => {
@@ -66,13 +65,15 @@ const RECORDED = {
 test("decompress() reads what Loki wrote", async () => {
   for (const [name, hex] of Object.entries(RECORDED)) {
     const encoding = ENCODINGS[name as EncodingName];
-    const text = await portableCodecs.decompress(encoding, fromHex(hex), { maxBytes: 21 });
+    const text = await portableCodecs.decompress(encoding, Uint8Array.fromHex(hex), {
+      maxBytes: 21,
+    });
     assert.equal(fromUtf8(text), SYMBOLS, name);
   }
 });
 
 test("zstd input is rejected when truncated, damaged or over the limit", () => {
-  const compressed = fromHex(RECORDED.zstd);
+  const compressed = Uint8Array.fromHex(RECORDED.zstd);
   const expectCorrupt = (bytes: Uint8Array, maxBytes = 100) =>
     assert.throws(
       () => portableCodecs.decompress(ENCODINGS.zstd, bytes, { maxBytes }),
@@ -89,10 +90,10 @@ test("zstd input is rejected when truncated, damaged or over the limit", () => {
   // Two decompression bombs: a header that declares a 2 GiB window, and 64 blocks that each repeat
   // one byte 2^17 times.
   expectCorrupt(compressed.with(WINDOW_BYTE, 0xa8));
-  const block = fromHex("02001041");
+  const block = Uint8Array.fromHex("02001041");
   // The frame has a six-byte header, and four bytes per block.
   const bomb = new Uint8Array(6 + 64 * 4);
-  bomb.set(fromHex("28b52ffd0038"));
+  bomb.set(Uint8Array.fromHex("28b52ffd0038"));
   for (let index = 0; index < 64; index++) bomb.set(block, 6 + 4 * index);
   // This bit marks the last block.
   bomb[6 + 63 * 4]! |= 1;
@@ -103,9 +104,9 @@ test("zstd input is rejected when truncated, damaged or over the limit", () => {
 const WINDOW_BYTE = 5;
 
 test("concatenated and skippable zstd frames are read", () => {
-  const frame = fromHex(RECORDED.zstd);
+  const frame = Uint8Array.fromHex(RECORDED.zstd);
   // A skippable frame: its magic number, the size 3, and three bytes.
-  const skip = fromHex("512a4d1803000000aabbcc");
+  const skip = Uint8Array.fromHex("512a4d1803000000aabbcc");
   const bytes = Uint8Array.of(...skip, ...frame, ...skip, ...frame);
   const text = portableCodecs.decompress(ENCODINGS.zstd, bytes, { maxBytes: 42 }) as Uint8Array;
   assert.equal(fromUtf8(text), SYMBOLS + SYMBOLS);
@@ -114,7 +115,7 @@ test("concatenated and skippable zstd frames are read", () => {
 test("ZstdFrameSplitter cuts at the end of each frame, however the stream is divided", () => {
   // A frame with a checksum, a skippable one, and one with a run-length block.
   const frames = [RECORDED.zstd, "512a4d1803000000aabbcc", "28b52ffd003803001041"];
-  const bytes = fromHex(frames.join(""));
+  const bytes = Uint8Array.fromHex(frames.join(""));
   const frameEnds = frames.map((_, index) => frames.slice(0, index + 1).join("").length / 2);
   for (let cut = 1; cut < bytes.length; cut++) {
     const splitter = new ZstdFrameSplitter();

@@ -7,7 +7,6 @@ import { test } from "node:test";
 import { uncompress } from "snappyjs";
 import { Corrupt } from "../../model/errors.ts";
 import { Random } from "../../sim/random.ts";
-import { fromHex, toHex } from "../bytes/binary-text.ts";
 import { bytesEqual } from "../bytes/equal.ts";
 import { utf8 } from "../bytes/text.ts";
 import { snappyDecodeBlock, snappyEncodeBlock } from "./snappy.ts";
@@ -87,8 +86,8 @@ function tryDecode(decode: () => Uint8Array): Uint8Array | undefined {
 
 test("both decoders read copies of every kind", () => {
   const check = (hex: string, want: string) => {
-    assert.deepEqual(snappyDecodeBlock(fromHex(hex), 100), utf8(want), hex);
-    assert.deepEqual(decodePortable(fromHex(hex)), utf8(want), hex);
+    assert.deepEqual(snappyDecodeBlock(Uint8Array.fromHex(hex), 100), utf8(want), hex);
+    assert.deepEqual(decodePortable(Uint8Array.fromHex(hex)), utf8(want), hex);
   };
   check("00", "");
   // Each block starts with its decoded size. These three hold the literal "abc" and a copy with a
@@ -107,13 +106,13 @@ test("both decoders read copies of every kind", () => {
     // The block has its size, a literal of `offset` bytes, and a 40-byte copy that overlaps its own
     // output.
     const hex = [40 + offset, (offset - 1) << 2, ...utf8(start), 0x02 | (39 << 2), offset, 0];
-    check(toHex(Uint8Array.from(hex)), start.repeat(60).slice(0, 40 + offset));
+    check(Uint8Array.from(hex).toHex(), start.repeat(60).slice(0, 40 + offset));
   }
 });
 
 test("snappyDecodeBlock() throws Corrupt for invalid sizes and offsets", () => {
   const check = (title: string, hex: string) =>
-    assert.throws(() => snappyDecodeBlock(fromHex(hex), 1 << 20), Corrupt, title);
+    assert.throws(() => snappyDecodeBlock(Uint8Array.fromHex(hex), 1 << 20), Corrupt, title);
   check("no size", "");
   check("an overlong size varint", "ffffffffff01");
   check("a size over 32 bits", "ffffffff7f");
@@ -131,7 +130,9 @@ test("snappyFrame() stores incompressible data, and encodes empty input as no by
   assert.equal(snappyFrame(new Uint8Array(0)).length, 0);
   assert.deepEqual(
     snappyFrame(utf8("\x07traceID\x03abc\x04user\x03bob")),
-    fromHex("ff060000734e61507059011900008d2695fe077472616365494403616263047573657203626f62"),
+    Uint8Array.fromHex(
+      "ff060000734e61507059011900008d2695fe077472616365494403616263047573657203626f62",
+    ),
   );
   const frame = snappyFrame(new Uint8Array(1000));
   // The frame's type follows the ten-byte stream identifier.
@@ -148,7 +149,13 @@ test("snappyUnframe() skips skippable frames and rejects invalid ones", () => {
     assert.deepEqual(snappyUnframe(input, 100), utf8(want));
   // 0x80 and 0xfe are the first and last skippable frame types.
   expectDecoded(
-    bytes(identifier, fromHex("80020000ffff"), data, fromHex("fe000000"), data),
+    bytes(
+      identifier,
+      Uint8Array.fromHex("80020000ffff"),
+      data,
+      Uint8Array.fromHex("fe000000"),
+      data,
+    ),
     "hellohello",
   );
   expectDecoded(bytes(identifier, data, identifier, data), "hellohello");
@@ -156,13 +163,16 @@ test("snappyUnframe() skips skippable frames and rejects invalid ones", () => {
   const expectCorrupt = (title: string, input: Uint8Array) =>
     assert.throws(() => snappyUnframe(input, 100), Corrupt, title);
   expectCorrupt("no identifier", data);
-  expectCorrupt("type 02", bytes(identifier, fromHex("02000000")));
-  expectCorrupt("type 7f", bytes(identifier, fromHex("7f000000")));
+  expectCorrupt("type 02", bytes(identifier, Uint8Array.fromHex("02000000")));
+  expectCorrupt("type 7f", bytes(identifier, Uint8Array.fromHex("7f000000")));
   expectCorrupt("identifier damaged", bytes(identifier.with(5, 0x4f), data));
   expectCorrupt("crc damaged", bytes(identifier, data.with(5, data[5]! ^ 1)));
   expectCorrupt("text damaged", bytes(identifier, data.with(9, data[9]! ^ 1)));
-  expectCorrupt("too short for a crc", bytes(identifier, fromHex("01030000aabbcc")));
-  expectCorrupt("over 64 KiB in a frame", bytes(identifier, fromHex("0008000000000000818004ff")));
+  expectCorrupt("too short for a crc", bytes(identifier, Uint8Array.fromHex("01030000aabbcc")));
+  expectCorrupt(
+    "over 64 KiB in a frame",
+    bytes(identifier, Uint8Array.fromHex("0008000000000000818004ff")),
+  );
   // The ten decoded bytes exceed the limit of nine.
   assert.throws(() => snappyUnframe(bytes(identifier, data, data), 9), Corrupt);
 });

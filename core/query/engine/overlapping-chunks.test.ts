@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { toBase64 } from "../../lib/bytes/binary-text.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import {
   createCloningWorkers,
@@ -37,7 +36,7 @@ function generateEntries(seed: number): TestEntry[] {
   const entries: TestEntry[] = [];
   for (let n = 0; n < 1000; n++) {
     const time = EPOCH + BigInt(1_000_000 * random.int(0, 60_000) + n);
-    const line = `n=${n} kind=k${n % 7} body=${toBase64(random.bytes(3000))}`;
+    const line = `n=${n} kind=k${n % 7} body=${(random.bytes(3000)).toBase64()}`;
     const isDuplicate = n > 0 && random.chance(0.1);
     entries.push(isDuplicate ? random.pick(entries) : { labels, metadata: [], time, line });
   }

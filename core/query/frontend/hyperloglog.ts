@@ -7,7 +7,6 @@
  * the 32-bit entries, and 12 zero bytes for an empty compressed list.
  */
 
-import { toBase64 } from "../../lib/bytes/binary-text.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 
 const VERSION = 2;
@@ -41,7 +40,7 @@ export function encodeSketch(values: readonly string[]): string {
   view.setUint32(COUNT_OFFSET, entries.length);
   for (const [index, entry] of entries.entries())
     view.setUint32(HEADER_BYTES + ENTRY_BYTES * index, entry);
-  return toBase64(bytes);
+  return bytes.toBase64();
 }
 
 /**

@@ -4,7 +4,6 @@
  * into code spans and blocks, which it cannot close.
  */
 
-import { toBase64 } from "../../lib/bytes/binary-text.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { truncate } from "../evaluation/sample-lines.ts";
 import {
@@ -72,7 +71,7 @@ const NTFY: ChatService = {
     headers: {
       "content-type": "text/plain; charset=utf-8",
       // An encoded word of RFC 2047.
-      "x-title": `=?UTF-8?B?${toBase64(utf8(`${status}: ${subject}`))}?=`,
+      "x-title": `=?UTF-8?B?${(utf8(`${status}: ${subject}`)).toBase64()}?=`,
       "x-tags": isFiring ? "rotating_light" : "white_check_mark",
       ...(link !== "" && { "x-click": link }),
     },

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { RulerHarness } from "../../../fixtures/ruler/harness.ts";
-import { fromHex } from "../../lib/bytes/binary-text.ts";
 import { Unavailable } from "../../model/errors.ts";
 
 const RECORDING_RULE = { record: "r", expr: "vector(1)" };
@@ -40,7 +39,7 @@ test("version 1 spool files are sent, and a corrupt one is counted and skipped",
   );
   for (const [index, [key, hex]] of Object.entries(files).entries()) {
     // Corrupt the second file by dropping its first byte.
-    await harness.disk.put(key, fromHex(index === 1 ? hex.slice(2) : hex));
+    await harness.disk.put(key, Uint8Array.fromHex(index === 1 ? hex.slice(2) : hex));
   }
   await harness.start({ ruler });
   await harness.advanceTo(11);

@@ -7,7 +7,6 @@
  * between it is resent, and Prometheus accepts duplicate samples.
  */
 
-import { toHex } from "../../lib/bytes/binary-text.ts";
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -37,7 +36,7 @@ export class Spool {
 
   constructor(disk: ObjectStore, { user, client }: { user: string; client: string }) {
     this.#disk = disk;
-    this.#folder = `${user}/${toHex(utf8(client))}/`;
+    this.#folder = `${user}/${(utf8(client)).toHex()}/`;
   }
 
   get newestMs(): number {

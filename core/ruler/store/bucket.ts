@@ -4,7 +4,7 @@
  */
 
 import { RULE_GROUP } from "../../cluster/rpc/ruler.ts";
-import { fromBase64, toBase64 } from "../../lib/bytes/binary-text.ts";
+import { fromBase64 } from "../../lib/bytes/binary-text.ts";
 import { fromUtf8, utf8, utf8Size } from "../../lib/bytes/text.ts";
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { BadRequest, Corrupt } from "../../model/errors.ts";
@@ -95,8 +95,7 @@ function buildListPrefix(tenant?: Tenant, namespace?: string): string {
 }
 
 function buildKey(tenant: Tenant, namespace: string, group: string): string {
-  const encodeName = (name: string) =>
-    toBase64(utf8(name)).replaceAll("+", "-").replaceAll("/", "_");
+  const encodeName = (name: string) => utf8(name).toBase64({ alphabet: "base64url" });
   const key = `rules/${tenant}/${encodeName(namespace)}/${encodeName(group)}`;
   if (utf8Size(key) <= MAX_KEY_BYTES) return key;
   throw new BadRequest(

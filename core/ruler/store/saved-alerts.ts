@@ -6,7 +6,6 @@
  * group without alerts has no record.
  */
 
-import { toHex } from "../../lib/bytes/binary-text.ts";
 import { sha256 } from "../../lib/bytes/digest.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import {
@@ -43,7 +42,7 @@ export class SavedAlerts {
   #isNewerVersion = false;
 
   constructor(tenant: string, id: string, deps: SavedAlertsDeps) {
-    this.#key = `${ALERTS_PREFIX}${tenant}/${toHex(sha256(utf8(id)).subarray(0, 16))}`;
+    this.#key = `${ALERTS_PREFIX}${tenant}/${(sha256(utf8(id)).subarray(0, 16)).toHex()}`;
     this.#deps = deps;
   }
 
@@ -128,5 +127,5 @@ function hashStates(group: SavedGroup | undefined): string {
     identity,
     alerts.map(({ value: _, annotations: __, ...state }) => state),
   ]);
-  return toHex(sha256(utf8(JSON.stringify(states))));
+  return sha256(utf8(JSON.stringify(states))).toHex();
 }

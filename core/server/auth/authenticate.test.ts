@@ -1,7 +1,6 @@
 /** Tests each kind of credential, throttling, and that secrets are never logged. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { toBase64 } from "../../lib/bytes/binary-text.ts";
 import { sha256 } from "../../lib/bytes/digest.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { Unavailable } from "../../model/errors.ts";
@@ -25,7 +24,7 @@ const CLAIM_NAMES = {
 const NO_GRANTS = { read: [], write: [], admin: [] };
 
 const basicAuthHeader = (user: string, password: string) =>
-  `Basic ${toBase64(utf8(`${user}:${password}`))}`;
+  `Basic ${(utf8(`${user}:${password}`)).toBase64()}`;
 
 function jwtSettings(verify: (token: string) => TokenVerification, read: string[] = []) {
   const verifier = { verify: async (token: string) => verify(token) };

@@ -6,7 +6,7 @@
  * the site's URL are authenticated too, so that a value is valid only where it was issued.
  */
 
-import { fromBase64, toBase64 } from "../../lib/bytes/binary-text.ts";
+import { fromBase64 } from "../../lib/bytes/binary-text.ts";
 import { sha256 } from "../../lib/bytes/digest.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -47,7 +47,7 @@ export class EncryptedCookies {
       await this.#key,
       plaintext,
     );
-    const text = `${toBase64(iv)}.${toBase64(new Uint8Array(ciphertext))}`;
+    const text = `${(iv).toBase64()}.${(new Uint8Array(ciphertext)).toBase64()}`;
     return this.#formatHeader(name, text, lifetimeMs);
   }
 

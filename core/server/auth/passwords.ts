@@ -5,7 +5,6 @@
  */
 
 import { LRUCache } from "lru-cache";
-import { toHex } from "../../lib/bytes/binary-text.ts";
 import { sha256 } from "../../lib/bytes/digest.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { Unavailable } from "../../model/errors.ts";
@@ -96,6 +95,6 @@ export class PasswordVerifier {
    * `a:b` with password `c`.
    */
   async #cacheKey(name: string, password: string): Promise<string> {
-    return toHex(sha256(`${this.#salt}:${name.length}:${name}:${password}`));
+    return sha256(`${this.#salt}:${name.length}:${name}:${password}`).toHex();
   }
 }

@@ -5,7 +5,6 @@
  * a certificate and its key rarely change at once.
  */
 
-import { toHex } from "../../lib/bytes/binary-text.ts";
 import { sha256 } from "../../lib/bytes/digest.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -30,7 +29,7 @@ type Digests = Map<string, string | undefined>;
 async function hashContents(texts: FileContents): Promise<Digests> {
   const digests: Digests = new Map();
   for (const [path, text] of texts) {
-    digests.set(path, text === undefined ? undefined : toHex(sha256(text)));
+    digests.set(path, text === undefined ? undefined : sha256(text).toHex());
   }
   return digests;
 }

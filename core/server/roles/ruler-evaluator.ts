@@ -8,7 +8,6 @@ import { POOL_CHECKS } from "../../cluster/rpc/peer-pool.ts";
 import { readCompatibilityRelease } from "../../config/compatibility.ts";
 import type { LoadedConfig } from "../../config/load.ts";
 import type { Layer } from "../../config/value.ts";
-import { toHex } from "../../lib/bytes/binary-text.ts";
 import { sha256 } from "../../lib/bytes/digest.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { assignOwner, RULER_TAG } from "../../lib/concurrency/scheduler.ts";
@@ -141,7 +140,9 @@ export async function createEvaluator(
     }),
     summarizeRules: async () => {
       const groups = (await store.read()).groups.map((group) => JSON.stringify(group)).sort();
-      const hash = toHex(sha256(utf8(groups.join("\n")))).slice(0, 16);
+      const hash = sha256(utf8(groups.join("\n")))
+        .toHex()
+        .slice(0, 16);
       return groups.length === 0 ? "none" : `${pluralize(groups.length, "group")} (${hash})`;
     },
     listRules: async (tenant, request) =>

@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { testServices } from "../../../fixtures/http/fakes.ts";
 import { loadConfig } from "../../config/load.ts";
-import { toHex } from "../../lib/bytes/binary-text.ts";
 import { sha256 } from "../../lib/bytes/digest.ts";
 import { checkTenant } from "../../model/tenant.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -99,7 +98,7 @@ test("a reloaded limit applies to the next push of that tenant only", async () =
   assert.deepEqual([await status("a"), await status("b")], [400, 204]);
   assert.deepEqual(logged, []);
   const texts = ["overrides: {a: {max_line_size: 9}}", file.text];
-  const [oldHash, newHash] = await Promise.all(texts.map(async (text) => toHex(sha256(text))));
+  const [oldHash, newHash] = await Promise.all(texts.map(async (text) => sha256(text).toHex()));
   assert.deepEqual(metrics().toSorted(), [
     ...[
       `loki_runtime_config_hash{sha256="${oldHash}"} 0`,

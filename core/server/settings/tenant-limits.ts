@@ -8,7 +8,6 @@ import {
   shortRetentionWarnings,
 } from "../../config/retention-warnings.ts";
 import type { Item } from "../../config/value.ts";
-import { toHex } from "../../lib/bytes/binary-text.ts";
 import { sha256 } from "../../lib/bytes/digest.ts";
 import { BadRequest } from "../../model/errors.ts";
 import {
@@ -87,7 +86,7 @@ export class TenantLimits implements LimitsProvider {
       files.push({ name, text: await this.#readFile(name) });
     }
     if (files.length === 0) return;
-    const digest = toHex(sha256(files.map(({ text }) => text).join("\n")));
+    const digest = sha256(files.map(({ text }) => text).join("\n")).toHex();
     // Skip unchanged files, since parsing YAML for thousands of tenants is slow.
     if (digest === this.#sha256) return;
     const { readOverrides } = await import("../../config/overrides.ts");

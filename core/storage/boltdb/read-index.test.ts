@@ -7,7 +7,6 @@ import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { fromHex, toHex } from "../../lib/bytes/binary-text.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { DAY_MS, type SchemaVersion } from "../../model/schema.ts";
@@ -30,7 +29,7 @@ async function readEntries(file: Uint8Array): Promise<string[]> {
     () => [file],
     (_, { bytes, keyStart, valueStart, end }) => {
       entries.push(
-        `${toHex(bytes.subarray(keyStart, valueStart))} ${toHex(bytes.subarray(valueStart, end))}`,
+        `${(bytes.subarray(keyStart, valueStart)).toHex()} ${(bytes.subarray(valueStart, end)).toHex()}`,
       );
     },
   );
@@ -88,7 +87,7 @@ test("entries of every schema version round-trip, and the version is detected", 
   for (const { schema, table, entries } of tables) {
     const list = new EntryList();
     for (const entry of entries) {
-      const [key, value] = entry.split(" ").map(fromHex);
+      const [key, value] = entry.split(" ").map((hex: string) => Uint8Array.fromHex(hex));
       list.add(
         (out) => out.raw(key!),
         (out) => out.raw(value!),

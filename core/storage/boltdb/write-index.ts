@@ -6,7 +6,6 @@
  * chunk. From schema v11 on, a further entry lists its label names.
  */
 
-import { toBase64 } from "../../lib/bytes/binary-text.ts";
 import { sha256 } from "../../lib/bytes/digest.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import type { ByteWriter } from "../../lib/bytes/writer.ts";
@@ -161,7 +160,7 @@ const METRIC = "logs";
 
 /** Returns the SHA-256 hash as unpadded base64 (43 characters). */
 function hashText(text: string): string {
-  return toBase64(sha256(utf8(text))).slice(0, -1);
+  return sha256(utf8(text)).toBase64().slice(0, -1);
 }
 
 /** Computes the series ID: the hash of the labels formatted as `logs{app="web", pod="web-1"}`. */

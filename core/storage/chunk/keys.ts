@@ -1,6 +1,6 @@
 /** Object keys of chunks, and their encoding as file names by Loki's filesystem client. */
 
-import { fromBase64, toBase64 } from "../../lib/bytes/binary-text.ts";
+import { fromBase64 } from "../../lib/bytes/binary-text.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -62,7 +62,7 @@ const CHUNK_KEY_PATTERN =
  */
 export function filesystemKey(key: string): string {
   const split = key.indexOf("/", key.indexOf("/") + 1) + 1;
-  if (split === 0 || key.includes("/", split)) return toBase64(utf8(key));
+  if (split === 0 || key.includes("/", split)) return utf8(key).toBase64();
   // This part is ASCII, so it needs no conversion to bytes.
   return key.slice(0, split) + btoa(key.slice(split));
 }

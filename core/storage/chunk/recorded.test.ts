@@ -13,7 +13,6 @@ import {
   type TestRow,
 } from "../../../fixtures/chunk/rows.ts";
 import { BUCKETS, recordedLines } from "../../../fixtures/golden/recordings.ts";
-import { toHex } from "../../lib/bytes/binary-text.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
@@ -134,13 +133,13 @@ async function checkRewritten(
   const options = { format: format === 4 ? 4 : 3, encoding, codecs: portableCodecs } as const;
   const chunk = await encodeChunk(rows, options);
   if (encoding === ENCODINGS.none) {
-    assert.equal(toHex(encodeObject({ ...object, chunk })), toHex(bytes));
+    assert.equal(encodeObject({ ...object, chunk }).toHex(), bytes.toHex());
     // Given only the rows, the builder must choose the same block boundaries as Loki.
     const builder = new ChunkBuilder({ ...options, blockSize: 65_536, targetSize: 0 });
     for (const block of rows) {
       for (let row = 0; row < block.rows; row++) builder.append(block, row);
     }
-    assert.equal(toHex(await builder.close()), toHex(object.chunk));
+    assert.equal((await builder.close()).toHex(), object.chunk.toHex());
   } else {
     const reread = await readBlocks({ ...object, chunk });
     assert.deepEqual(reread.map(blockToRows), blocks.map(blockToRows));

@@ -10,7 +10,6 @@ import {
   rowsToBlock,
   type TestRow,
 } from "../../../fixtures/chunk/rows.ts";
-import { fromHex, toHex } from "../../lib/bytes/binary-text.ts";
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
@@ -46,7 +45,7 @@ const OPTIONS = { blockSize: 262_144, targetSize: 0, codecs: portableCodecs };
 
 test("chunks of every format are read", async () => {
   const check = async (name: string, format: number, expected: readonly TestRow[]) => {
-    const chunk = fromHex(vectors.byVersion[name]!);
+    const chunk = Uint8Array.fromHex(vectors.byVersion[name]!);
     assert.equal(readTable(chunk).format, format, name);
     assert.deepEqual((await readRows(chunk)).flat(), expected, name);
   };
@@ -57,7 +56,7 @@ test("chunks of every format are read", async () => {
 });
 
 test("readTable() returns the known layout of the format 4 vector", () => {
-  const table = readTable(fromHex(vectors.byVersion["v4 chunk, encoding none"]!));
+  const table = readTable(Uint8Array.fromHex(vectors.byVersion["v4 chunk, encoding none"]!));
   assert.deepEqual(table, {
     format: 4,
     encoding: ENCODINGS.none,
@@ -77,7 +76,7 @@ test("readTable() returns the known layout of the format 4 vector", () => {
 
 test("chunks of every encoding are read", async () => {
   for (const [name, hex] of Object.entries(vectors.byEncoding)) {
-    const chunk = fromHex(hex);
+    const chunk = Uint8Array.fromHex(hex);
     assert.equal(
       `${getEncodingName(readTable(chunk).encoding)} (${readTable(chunk).encoding})`,
       name,
@@ -89,7 +88,7 @@ test("chunks of every encoding are read", async () => {
 test("chunks of two blocks and no symbols are read", async () => {
   const expected = [[[1n, "aaaaaaaa"]], [[2n, "bbbbbbbb"]]];
   for (const [name, hex] of Object.entries(vectors.twoBlocks)) {
-    assert.deepEqual(await readRows(fromHex(hex)), expected, name);
+    assert.deepEqual(await readRows(Uint8Array.fromHex(hex)), expected, name);
   }
 });
 
@@ -106,7 +105,7 @@ test("uncompressed chunks are byte-identical to Loki's", async () => {
       ...options,
     });
     appendAll(builder, rows);
-    assert.equal(toHex(await builder.close()), expected);
+    assert.equal((await builder.close()).toHex(), expected);
   };
   await check({ format: 3 }, ROWS, vectors.byVersion["v3 chunk, encoding none"]!);
   await check({}, ROWS, vectors.byVersion["v4 chunk, encoding none"]!);
@@ -128,13 +127,13 @@ test("chunks round-trip in every encoding that the portable codecs write", async
 test("small snappy chunks are byte-identical to Loki's", async () => {
   const options = { ...OPTIONS, format: 4, encoding: ENCODINGS.snappy } as const;
   const chunk = await encodeChunk([rowsToBlock(ROWS)], options);
-  assert.equal(toHex(chunk), vectors.byEncoding["snappy (4)"]);
+  assert.equal(chunk.toHex(), vectors.byEncoding["snappy (4)"]);
 });
 
 test("heads of every format are read", () => {
   const symbols = ["traceID", "abc", "user", "bob"];
   const check = (name: string, expected: readonly TestRow[]) => {
-    const block = decodeHead(fromHex(vectors.byVersion[name]!), symbols);
+    const block = decodeHead(Uint8Array.fromHex(vectors.byVersion[name]!), symbols);
     assert.deepEqual(block && blockToRows(block), expected, name);
   };
   check("ordered head (also for v2), format byte 3", ROWS_WITHOUT_METADATA);
@@ -145,7 +144,7 @@ test("heads of every format are read", () => {
 test("readCheckpoint() reads a head of any format with the symbols of its chunk", async () => {
   const name = "v4 chunk in **checkpoint** form, zero blocks (head above goes with it)";
   const read = async (headName: string) => {
-    const [data, head] = [name, headName].map((key) => fromHex(vectors.byVersion[key]!));
+    const [data, head] = [name, headName].map((key) => Uint8Array.fromHex(vectors.byVersion[key]!));
     return (await readCheckpoint({ data: data!, head: head! }, portableCodecs)).flatMap(
       blockToRows,
     );
@@ -156,11 +155,11 @@ test("readCheckpoint() reads a head of any format with the symbols of its chunk"
 
 test("empty lines and timestamps before 1970 are preserved where Loki drops them", async () => {
   // Loki dropped one entry when it wrote each of these vectors. Our writer must keep them all.
-  assert.deepEqual(await readRows(fromHex(vectors.emptyLine)), [
+  assert.deepEqual(await readRows(Uint8Array.fromHex(vectors.emptyLine)), [
     [[1n, "aaaaaaaa"]],
     [[2n, "bbbbbbbb"]],
   ]);
-  assert.deepEqual((await readRows(fromHex(vectors.outOfOrder))).flat(), [
+  assert.deepEqual((await readRows(Uint8Array.fromHex(vectors.outOfOrder))).flat(), [
     [10n, "a"],
     [10n, ""],
     [20n, "b"],
@@ -199,7 +198,7 @@ test("empty lines and timestamps before 1970 are preserved where Loki drops them
     [20n, "b"],
   ]);
   assert.equal(
-    toHex(await withRowsLokiKept.close()),
+    (await withRowsLokiKept.close()).toHex(),
     vectors.outOfOrder,
     "the rows that Loki kept encode identically",
   );
@@ -213,10 +212,10 @@ test("the stored object, its checksum and its keys match Loki's", () => {
     fromMs: 1_700_000_000_000,
     throughMs: 1_700_000_001_000,
     labels,
-    chunk: fromHex(vectors.byVersion["v4 chunk, encoding none"]!),
+    chunk: Uint8Array.fromHex(vectors.byVersion["v4 chunk, encoding none"]!),
   };
   const bytes = encodeObject(object);
-  assert.equal(toHex(bytes), vectors.object);
+  assert.equal(bytes.toHex(), vectors.object);
   const checksum = crc32c(bytes);
   assert.equal(checksum, 0xbfe03d54);
   assert.deepEqual(decodeObject(bytes, { checksum }), { ...object, checksum });

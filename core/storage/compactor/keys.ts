@@ -4,7 +4,6 @@
  * These keys cannot collide with Loki's: a chunk key starts with a tenant and a hex fingerprint,
  * and index tables are under the index prefix.
  */
-import { toHex } from "../../lib/bytes/binary-text.ts";
 import type { Random } from "../../ports/clock.ts";
 
 export const STATE_PREFIX = "lokits/";
@@ -55,7 +54,7 @@ const TIMESTAMPED_NAME = /^(\d{13})-[0-9a-f]{16}$/;
 
 /** Returns a unique key that sorts by time, such as `<folder>1795418191500-5f3a9c0e77d1b2c4`. */
 export function createTimestampedKey(folder: string, nowMs: number, random: Random): string {
-  const tail = toHex(random.bytes(8));
+  const tail = random.bytes(8).toHex();
   return `${folder}${Math.floor(nowMs).toString().padStart(13, "0")}-${tail}`;
 }
 

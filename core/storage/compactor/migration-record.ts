@@ -2,7 +2,6 @@
  * Records in the target how far the migration of a whole store has come. A repeated run continues from
  * there, and the source's server learns from it whether the target has all its logs.
  */
-import { toHex } from "../../lib/bytes/binary-text.ts";
 import { sha256 } from "../../lib/bytes/digest.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { decodeVersionedJson, encodeVersionedJson } from "../../lib/bytes/versioned-json.ts";
@@ -38,7 +37,7 @@ export async function describeSource(
   objects: ObjectStore,
   { name, indexPrefix }: { readonly name: string; readonly indexPrefix: string },
 ): Promise<MigrationSource> {
-  const hash = (keys: readonly string[]) => toHex(sha256(utf8(keys.join("\n"))));
+  const hash = (keys: readonly string[]) => sha256(utf8(keys.join("\n"))).toHex();
   const [id = name] = await listKeys(objects, IDENTITY_PREFIX);
   const keys = [await listKeys(objects, indexPrefix), await listKeys(objects, DELETES_PREFIX)];
   return { key: `${MIGRATED_PREFIX}${hash([id])}.json`, version: hash(keys.flat()) };

@@ -3,7 +3,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { toHex } from "../../lib/bytes/binary-text.ts";
 import { md5 } from "../../lib/bytes/digest.ts";
 import { Random } from "../../sim/random.ts";
 import type { ReadObject } from "./driver.ts";
@@ -11,7 +10,7 @@ import { CHECKSUM_MISMATCH, RemoteFailure } from "./failure.ts";
 import { CRC_METADATA_KEY, crcBase64, createPayload, IntegrityChecker } from "./integrity.ts";
 
 const BYTES = new Random(1).bytes(100);
-const ETAG = toHex(md5(BYTES));
+const ETAG = md5(BYTES).toHex();
 
 function response(overrides: Partial<ReadObject> = {}): ReadObject {
   return { bytes: BYTES.slice(), size: 100, opaqueEtag: false, metadata: {}, ...overrides };

@@ -4,7 +4,6 @@
  */
 
 import { Buffer } from "node:buffer";
-import { toBase64, toHex } from "../../lib/bytes/binary-text.ts";
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { md5 } from "../../lib/bytes/digest.ts";
 import { type ObjectBytes, readPieces } from "../../ports/object-store.ts";
@@ -21,11 +20,11 @@ export function crcBase64(bytes: ObjectBytes): string {
   for (const piece of readPieces(bytes)) checksum = crc32c(piece, 0, piece.length, checksum);
   const out = new Uint8Array(4);
   new DataView(out.buffer).setUint32(0, checksum);
-  return toBase64(out);
+  return out.toBase64();
 }
 
 export function createPayload(bytes: Uint8Array): Payload {
-  return { bytes, md5: toBase64(md5(bytes)), crc32c: crcBase64(bytes) };
+  return { bytes, md5: md5(bytes).toBase64(), crc32c: crcBase64(bytes) };
 }
 
 export interface RequestedRange {
@@ -84,7 +83,7 @@ export class IntegrityChecker {
       return;
     }
     if (!mayBeMd5(response)) return;
-    const md5Hex = toHex(md5(bytes));
+    const md5Hex = md5(bytes).toHex();
     if (!this.#acceptEtag(response, md5Hex)) {
       throw checksumError(`${bytes.length} bytes have MD5 ${md5Hex}, want ${response.etag}`);
     }

@@ -3,7 +3,6 @@
  * Amazon S3 and compatible stores.
  */
 
-import { toBase64 } from "../../lib/bytes/binary-text.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { S3_STORAGE_CLASSES } from "../../model/object-stores.ts";
@@ -222,7 +221,7 @@ function contextHeader(json: string): string {
     throw new BadRequest("unable to parse KMS encryption context");
   }
   const text = JSON.stringify(pairs);
-  return toBase64(utf8(text));
+  return utf8(text).toBase64();
 }
 
 function parseHttpSettings({ http_config: http = {} }: S3Options): HttpClientSettings {

@@ -9,7 +9,6 @@
  * 3. Wait for the longest time that any writer may take from check to write.
  * 4. Read the ID back. The last writer wins, and all writers see the same winner.
  */
-import { toHex } from "../../lib/bytes/binary-text.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
 import { type ObjectBytes, type PutOptions, readWhole } from "../../ports/object-store.ts";
 import { isUnsupportedHeader, type ProviderCapabilities } from "./capabilities.ts";
@@ -57,7 +56,7 @@ export class ObjectWriter {
   /** Returns false if `ifAbsent` is set and the key exists. Throws RemoteFailure. */
   async put(location: ObjectLocation, bytes: ObjectBytes, options: PutOptions): Promise<boolean> {
     const { capabilities, random, clock } = this.#deps;
-    const write = { location, bytes, id: toHex(random.bytes(16)), signal: options.signal };
+    const write = { location, bytes, id: random.bytes(16).toHex(), signal: options.signal };
     if (!options.ifAbsent) return await this.#send({ ...write, ifAbsent: undefined });
     if (capabilities.conditionalWrites === false) return await this.#claim(write);
     // The service may turn out to ignore If-None-Match, so this check also serves as the first step

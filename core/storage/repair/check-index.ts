@@ -1,5 +1,4 @@
 /** Checks an index file against its name, its checksums and its table's time range. */
-import { toHex } from "../../lib/bytes/binary-text.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import type { Codecs } from "../../ports/codecs.ts";
@@ -84,7 +83,7 @@ function findNameMismatch(reader: IndexReader, { file }: IndexObject): string | 
 }
 
 function hasKnownHeader(stored: Uint8Array): boolean {
-  return GZIP_HEADERS.includes(toHex(stored.subarray(0, GZIP_HEADERS[0]!.length / 2)));
+  return GZIP_HEADERS.includes(stored.subarray(0, GZIP_HEADERS[0]!.length / 2).toHex());
 }
 
 /** Returns the message without the key, which the finding already has. */

@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";
-import { toHex } from "../../lib/bytes/binary-text.ts";
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
@@ -101,7 +100,7 @@ test("chunks keep their rows, times, lengths and digests across groups", async (
 
 test("the digest encoding, which other processes rely on, does not change", () => {
   assert.equal(
-    toHex(encodeDigests(computeDigests([blockOf(sampleEntries(130))])!)),
+    encodeDigests(computeDigests([blockOf(sampleEntries(130))])!).toHex(),
     "06c0d6fcf3c501a81c98dd07ca16e13a3c38ec7e42181e",
   );
 });

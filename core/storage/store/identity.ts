@@ -4,7 +4,6 @@
  * no conditional write is needed. A copy of a store has the IDs of its source.
  */
 
-import { toHex } from "../../lib/bytes/binary-text.ts";
 import { encodeVersionedJson } from "../../lib/bytes/versioned-json.ts";
 import type { Random } from "../../ports/clock.ts";
 import type { CallOptions, ObjectStore } from "../../ports/object-store.ts";
@@ -35,7 +34,7 @@ export class StoreIdentity {
       const id = key.slice(IDENTITY_PREFIX.length);
       if (await this.has(id, options)) return id;
     }
-    this.#newId ??= toHex(this.#random.bytes(16));
+    this.#newId ??= this.#random.bytes(16).toHex();
     const id = this.#newId;
     await this.#objects.put(IDENTITY_PREFIX + id, encodeVersionedJson({ id }), options);
     this.#newId = undefined;

@@ -8,7 +8,6 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { fromHex } from "../../lib/bytes/binary-text.ts";
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { compileMatcher } from "../../lib/labels/matcher.ts";
@@ -26,7 +25,9 @@ const VECTORS: Record<string, string> = JSON.parse(
   readFileSync(join(import.meta.dirname, "../../../fixtures/index/vectors.json"), "utf8"),
 );
 const FILES: Record<string, Uint8Array> = {
-  ...Object.fromEntries(Object.entries(VECTORS).map(([name, hex]) => [name, fromHex(hex)])),
+  ...Object.fromEntries(
+    Object.entries(VECTORS).map(([name, hex]) => [name, Uint8Array.fromHex(hex)]),
+  ),
   "many chunks": buildFileWithManyChunks(),
 };
 

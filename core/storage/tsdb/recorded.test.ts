@@ -8,7 +8,6 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { BUCKETS } from "../../../fixtures/golden/recordings.ts";
-import { fromHex, toHex } from "../../lib/bytes/binary-text.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { IndexReader } from "./reader.ts";
@@ -44,7 +43,7 @@ const MULTI_PAGE_CHUNKS = Array.from({ length: 18 }, (_, index) => ({
 
 test("IndexReader reads the test vectors recorded from Loki", () => {
   for (const version of [2, 3] as const) {
-    const reader = IndexReader.open(fromHex(VECTORS[`v${version}`]));
+    const reader = IndexReader.open(Uint8Array.fromHex(VECTORS[`v${version}`]));
     assert.equal(reader.version, version);
     assert.equal(reader.checksum, version === 2 ? 0x90525324 : 0xf758c2a4);
     assert.deepEqual([reader.fromMs, reader.throughMs], [1700000000000, 1700000003000]);
@@ -56,7 +55,7 @@ test("IndexReader reads the test vectors recorded from Loki", () => {
       ],
     );
   }
-  const pages = IndexReader.open(fromHex(VECTORS["v3-pages"]));
+  const pages = IndexReader.open(Uint8Array.fromHex(VECTORS["v3-pages"]));
   assert.deepEqual([...pages.wholeSeries()][0]?.chunks, MULTI_PAGE_CHUNKS);
 });
 
@@ -64,7 +63,7 @@ test("IndexWriter reproduces the test vectors recorded from Loki", () => {
   const check = (name: keyof typeof VECTORS, write: (writer: IndexWriter) => void) => {
     const writer = new IndexWriter({ version: name === "v2" ? 2 : 3 });
     write(writer);
-    assert.equal(toHex(writer.finish()), VECTORS[name], name);
+    assert.equal(writer.finish().toHex(), VECTORS[name], name);
   };
   const addBothSeries = (writer: IndexWriter) => {
     writer.add(SERIES_A.labels, SERIES_A.fingerprint, A_CHUNKS);

@@ -4,7 +4,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fromHex, toHex } from "../../lib/bytes/binary-text.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block } from "../../model/block.ts";
@@ -95,7 +94,7 @@ const VECTORS = {
 };
 
 test("decodeRecord() reads a series record", () => {
-  assert.deepEqual(decodeRecord(fromHex(VECTORS.series)), {
+  assert.deepEqual(decodeRecord(Uint8Array.fromHex(VECTORS.series)), {
     kind: "series",
     tenant: "fake",
     series: [{ ref: FINGERPRINT, labels: LABELS }],
@@ -104,7 +103,7 @@ test("decodeRecord() reads a series record", () => {
 
 test("decodeRecord() reads entries of all three types", () => {
   const decodeGroup = (hex: string) => {
-    const record = decodeRecord(fromHex(hex));
+    const record = decodeRecord(Uint8Array.fromHex(hex));
     assert.ok(record.kind === "entries");
     const [group, ...others] = record.groups;
     assert.deepEqual(others, []);
@@ -157,7 +156,7 @@ const CHECKPOINT: CheckpointSeries = {
 };
 
 test("decodeRecord() reads a checkpoint record", () => {
-  assert.deepEqual(decodeRecord(fromHex(VECTORS.checkpoint)), CHECKPOINT);
+  assert.deepEqual(decodeRecord(Uint8Array.fromHex(VECTORS.checkpoint)), CHECKPOINT);
 });
 
 test("checkpoint records round-trip with pre-1970 times, zeros and large chunks", () => {
@@ -222,7 +221,7 @@ test("random entries round-trip", () => {
 test("truncated or damaged records either decode or throw Corrupt", () => {
   const random = new Random(3);
   for (const hex of Object.values(VECTORS)) {
-    const bytes = fromHex(hex);
+    const bytes = Uint8Array.fromHex(hex);
     for (let round = 0; round < 3000; round++) {
       const damaged = bytes.slice(0, random.chance(0.5) ? random.int(0, bytes.length) : undefined);
       for (let hits = random.int(0, 4); hits > 0 && damaged.length > 0; hits--) {
@@ -231,7 +230,7 @@ test("truncated or damaged records either decode or throw Corrupt", () => {
       try {
         decodeRecord(damaged);
       } catch (error) {
-        assert.ok(error instanceof Corrupt, `${toHex(damaged)}: ${error}`);
+        assert.ok(error instanceof Corrupt, `${(damaged).toHex()}: ${error}`);
       }
     }
   }
@@ -240,7 +239,10 @@ test("truncated or damaged records either decode or throw Corrupt", () => {
 test("an impossible count throws Corrupt before allocating", () => {
   // This is the start of `VECTORS.entries3`, followed by a row count of 2^35 - 1.
   const hugeCountRecord = `050466616b6517979cfe362a0001090eb45def17f9240000000000000003ffffffff7f`;
-  assert.throws(() => decodeRecord(fromHex(hugeCountRecord)), /34359738367 entries in 0 bytes/);
-  assert.throws(() => decodeRecord(fromHex("06")), /unknown record type: 6/);
+  assert.throws(
+    () => decodeRecord(Uint8Array.fromHex(hugeCountRecord)),
+    /34359738367 entries in 0 bytes/,
+  );
+  assert.throws(() => decodeRecord(Uint8Array.fromHex("06")), /unknown record type: 6/);
   assert.throws(() => decodeRecord(new Uint8Array()), Corrupt);
 });

@@ -8,7 +8,6 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 import { RECORDED, recordedWal } from "../../../fixtures/wal/recorded.ts";
-import { toHex } from "../../lib/bytes/binary-text.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
@@ -45,7 +44,7 @@ async function computeDigest(records: readonly WalRecord[]) {
     }
   }
   const text = utf8(lines.sort().join("\n"));
-  const sha256 = toHex(new Uint8Array(await crypto.subtle.digest("SHA-256", text)));
+  const sha256 = new Uint8Array(await crypto.subtle.digest("SHA-256", text)).toHex();
   return { lines: lines.length, sha256 };
 }
 

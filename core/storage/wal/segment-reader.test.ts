@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fromHex, toHex } from "../../lib/bytes/binary-text.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Random } from "../../sim/random.ts";
@@ -57,9 +56,9 @@ test("frameRecord() gives the bytes of the format", () => {
     "02 7fe1 f29618c8 00",
   ];
   const start = fragments.join("").replaceAll(" ", "");
-  assert.equal(toHex(segment.subarray(0, 32)), start);
+  assert.equal(segment.subarray(0, 32).toHex(), start);
   // The second page starts with the large record's last fragment (type 4).
-  assert.equal(toHex(segment.subarray(PAGE_SIZE, PAGE_SIZE + 8)), "041c5f77f272c800");
+  assert.equal(segment.subarray(PAGE_SIZE, PAGE_SIZE + 8).toHex(), "041c5f77f272c800");
 });
 
 test("readSegment() round-trips records near the page size at every offset", async () => {
@@ -206,7 +205,7 @@ test("any flipped bit is reported and loses no other record", async () => {
   const records = [30, 200, 33_000, 10, 70_000, 500, 24, 24].map((size) => random.bytes(size));
   const segment = buildSegment(records, { closed: true });
   const offsets = computeOffsets(records);
-  const keys = records.map((record) => toHex(record.subarray(0, 8)));
+  const keys = records.map((record) => record.subarray(0, 8).toHex());
   // Covers every bit of the headers and the first padding bytes, and a random sample of the data.
   const positions = new Set<number>();
   for (const offset of offsets)
@@ -224,7 +223,7 @@ test("any flipped bit is reported and loses no other record", async () => {
       const context = `byte ${position} bit ${bit}`;
       const others = keys.filter((_, index) => index !== damagedIndex);
       const recovered = read.filter(({ bytes, flags }) => bytes.length > 0 && flags === 0);
-      const recoveredKeys = recovered.map(({ bytes }) => toHex(bytes.subarray(0, 8)));
+      const recoveredKeys = recovered.map(({ bytes }) => bytes.subarray(0, 8).toHex());
       assert.deepEqual(
         recoveredKeys.filter((key) => key !== keys[damagedIndex]),
         others,
@@ -269,5 +268,5 @@ test("random bytes yield no records", async () => {
     const { records } = await readAll(new Random(seed).bytes(3 * PAGE_SIZE));
     assert.deepEqual(records, []);
   }
-  assert.deepEqual((await readAll(fromHex("ff"))).records, []);
+  assert.deepEqual((await readAll(Uint8Array.fromHex("ff"))).records, []);
 });

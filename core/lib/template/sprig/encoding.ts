@@ -5,7 +5,6 @@
 import { createHash } from "node:crypto";
 // The edge worker's node:crypto has no SHA-3.
 import { sha3_256 } from "@noble/hashes/sha3.js";
-import { toHex } from "../../bytes/binary-text.ts";
 import { rawBytes, rawText } from "../../bytes/raw-text.ts";
 import { decodeBase64 } from "../base64.ts";
 import { byteSize } from "../byte-text.ts";
@@ -14,7 +13,7 @@ import { define, type FunctionTable } from "../functions.ts";
 export const SPRIG_ENCODING: FunctionTable = {
   // Unlike that of LogQL, it requires the padding.
   b64dec: define(["string"], ([text]) => decodeBase64(text)),
-  Hash: define(["string", "string"], ([salt, text]) => toHex(sha3_256(rawBytes(salt + text)))),
+  Hash: define(["string", "string"], ([salt, text]) => sha3_256(rawBytes(salt + text)).toHex()),
   Sha2Hash: define(["string", "string"], ([salt, text]) => hash("sha256", salt + text)),
   sha1sum: define(["string"], ([text]) => hash("sha1", text)),
   sha256sum: define(["string"], ([text]) => hash("sha256", text)),

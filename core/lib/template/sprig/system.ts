@@ -4,7 +4,6 @@
  */
 
 import type { Random } from "../../../ports/clock.ts";
-import { toHex } from "../../bytes/binary-text.ts";
 import { toInt64 } from "../cast.ts";
 import { define, type FunctionTable, type GoFunction } from "../functions.ts";
 import { checkSize } from "../limits.ts";
@@ -50,7 +49,7 @@ export function createSystemFunctions({ random, environment }: SprigDeps): Funct
       const bytes = random.bytes(16).slice();
       bytes[6] = (bytes[6]! & 0x0f) | 0x40; // Version 4.
       bytes[8] = (bytes[8]! & 0x3f) | 0x80; // The variant of RFC 4122.
-      return toHex(bytes).replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+      return bytes.toHex().replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
     }),
   };
 }
