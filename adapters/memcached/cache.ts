@@ -2,8 +2,10 @@
  * A memcached client that shards keys by rendezvous hashing, so that a server change moves few
  * keys. It is hand-written because no npm client is maintained and only two commands are needed.
  */
+
 import { createHash } from "node:crypto";
 import { fnv1 } from "../../core/lib/bytes/fnv1.ts";
+import { getOrInsert } from "../../core/model/maps.ts";
 import type { Cache } from "../../core/ports/cache.ts";
 import { ServerConnection, type ServerOptions } from "./server-connection.ts";
 
@@ -31,9 +33,7 @@ export class MemcachedCache implements Cache {
     for (const encodedKey of encodedKeys) {
       const server = this.#pickServer(encodedKey);
       if (server === undefined) continue;
-      const serverKeys = byServer.get(server);
-      if (serverKeys === undefined) byServer.set(server, new Set([encodedKey]));
-      else serverKeys.add(encodedKey);
+      getOrInsert(byServer, server, () => new Set()).add(encodedKey);
     }
     const { maxKeysPerRequest } = this.#options;
     const requests = [...byServer].flatMap(([server, serverKeys]) => {
@@ -67,15 +67,12 @@ export class MemcachedCache implements Cache {
     }
     if (best === undefined) return undefined;
     const { address } = best;
-    let server = this.#servers.get(address);
-    if (server === undefined) {
+    return getOrInsert(this.#servers, address, () => {
       const portSeparator = address.lastIndexOf(":");
       const host = address.slice(0, portSeparator).replaceAll(/[[\]]/g, "");
       const port = Number(address.slice(portSeparator + 1));
-      server = new ServerConnection({ ...this.#options, host, port });
-      this.#servers.set(address, server);
-    }
-    return server;
+      return new ServerConnection({ ...this.#options, host, port });
+    });
   }
 }
 

@@ -2,7 +2,9 @@
  * Resource limits for the serverless worker, in which all concurrent requests share 128 MB of
  * memory and CPU time is limited.
  */
+
 import type { Limits, LimitsProvider } from "../../core/model/limits.ts";
+import { getOrInsert } from "../../core/model/maps.ts";
 import type { Schema } from "../../core/model/schema.ts";
 import type { Tenant } from "../../core/model/tenant.ts";
 
@@ -42,21 +44,16 @@ export class EdgeLimits implements LimitsProvider {
 
   forTenant(tenant: Tenant): Limits {
     const configured = this.#limits.forTenant(tenant);
-    let adjusted = this.#cache.get(configured);
-    if (adjusted === undefined) {
-      adjusted = {
-        ...configured,
-        allowStructuredMetadata: configured.allowStructuredMetadata && this.#storesMetadata,
-        // For both limits, a configured 0 means unlimited.
-        maxQueryBytesRead: configured.maxQueryBytesRead || DEFAULT_MAX_QUERY_BYTES_READ,
-        maxQueryMemoryBytes: Math.min(
-          configured.maxQueryMemoryBytes || Infinity,
-          MAX_QUERY_MEMORY_BYTES,
-        ),
-      };
-      this.#cache.set(configured, adjusted);
-    }
-    return adjusted;
+    return getOrInsert(this.#cache, configured, () => ({
+      ...configured,
+      allowStructuredMetadata: configured.allowStructuredMetadata && this.#storesMetadata,
+      // For both limits, a configured 0 means unlimited.
+      maxQueryBytesRead: configured.maxQueryBytesRead || DEFAULT_MAX_QUERY_BYTES_READ,
+      maxQueryMemoryBytes: Math.min(
+        configured.maxQueryMemoryBytes || Infinity,
+        MAX_QUERY_MEMORY_BYTES,
+      ),
+    }));
   }
 }
 

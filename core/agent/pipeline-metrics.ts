@@ -4,6 +4,7 @@
  */
 
 import { escapeLabelValue } from "../lib/text/escape-label-value.ts";
+import { getOrInsert } from "../model/maps.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import { printFamilies } from "../server/telemetry/exposition.ts";
@@ -126,13 +127,10 @@ export class PipelineMetrics {
 const FORMATTED_LABELS = new WeakMap<LabelSet, string>();
 
 function formatLabels(set: LabelSet): string {
-  let text = FORMATTED_LABELS.get(set);
-  if (text === undefined) {
+  return getOrInsert(FORMATTED_LABELS, set, () => {
     const pairs = set.labels
       .filter(([name, value]) => !name.startsWith("__") && value !== "")
       .map(([name, value]) => `${name}="${escapeLabelValue(value)}"`);
-    text = pairs.length === 0 ? "" : `{${pairs.join(",")}}`;
-    FORMATTED_LABELS.set(set, text);
-  }
-  return text;
+    return pairs.length === 0 ? "" : `{${pairs.join(",")}}`;
+  });
 }

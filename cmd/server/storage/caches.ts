@@ -2,6 +2,7 @@ import { MemcachedCache } from "../../../adapters/memcached/cache.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { MemoryCache } from "../../../core/lib/cache/cache.ts";
 import { EmbeddedCache } from "../../../core/lib/cache/embedded-cache.ts";
+import { getOrInsert } from "../../../core/model/maps.ts";
 import type { Cache } from "../../../core/ports/cache.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
@@ -40,13 +41,10 @@ const memoryCaches = new WeakMap<Config, MemoryCache>();
 
 /** Returns the server's in-process cache. There is one instance per configuration. */
 export function getMemoryCache(config: Config): MemoryCache {
-  let cache = memoryCaches.get(config);
-  if (cache === undefined) {
+  return getOrInsert(memoryCaches, config, () => {
     const budget = config.bytes("storage_config.memory_cache_bytes") || defaultBudget(config);
-    cache = new MemoryCache(budget);
-    memoryCaches.set(config, cache);
-  }
-  return cache;
+    return new MemoryCache(budget);
+  });
 }
 
 /**

@@ -6,8 +6,10 @@
  *
  *     took=<_> trace=<_>     absorbs     took=<_> err="<_> <_>" trace=<_>
  */
+
 import { compareText, utf8 } from "../../lib/bytes/text.ts";
 import { PatternFilter } from "../../logql/stages/pattern-filter.ts";
+import { getOrInsert } from "../../model/maps.ts";
 import type { PatternRequest, PatternSeries } from "../../ports/patterns.ts";
 import { BUCKET_MS } from "./bucket-counts.ts";
 import type { Cluster } from "./cluster.ts";
@@ -76,10 +78,7 @@ class PatternGroups {
 
   get(level: string, pattern: string): StepCounts {
     const key = `${level} ${pattern}`;
-    let groupCounts = this.#cache.get(key);
-    if (groupCounts === undefined)
-      this.#cache.set(key, (groupCounts = this.#findGroup(level, pattern)));
-    return groupCounts;
+    return getOrInsert(this.#cache, key, () => this.#findGroup(level, pattern));
   }
 
   #findGroup(level: string, pattern: string): StepCounts {
@@ -90,8 +89,7 @@ class PatternGroups {
       return sum;
     }
     const cluster = this.#cluster(level, pattern);
-    const existing = this.#groups.get(cluster) ?? empty;
-    this.#groups.set(cluster, existing);
+    const existing = getOrInsert(this.#groups, cluster, () => empty);
     return existing;
   }
 
@@ -102,8 +100,7 @@ class PatternGroups {
   }
 
   #cluster(level: string, pattern: string): Cluster {
-    let drain = this.#drains.get(level);
-    if (drain === undefined) this.#drains.set(level, (drain = new Drain({ maxBuckets: 1 })));
+    const drain = getOrInsert(this.#drains, level, () => new Drain({ maxBuckets: 1 }));
     const text = utf8(pattern);
     this.#tokens.read(text, 0, text.length);
     return drain.add(this.#tokens, text, { start: 0, end: text.length }).cluster;
@@ -134,8 +131,7 @@ function absorbNarrowPatterns(sums: readonly PatternSum[]): PatternSum[] {
     { readonly sum: PatternSum; readonly filter: PatternFilter }[]
   >();
   for (const sum of [...sums].sort(compareSums)) {
-    let levelAbsorbers = absorbers.get(sum.level);
-    if (levelAbsorbers === undefined) absorbers.set(sum.level, (levelAbsorbers = []));
+    const levelAbsorbers = getOrInsert(absorbers, sum.level, () => []);
     const text = utf8(sum.pattern);
     const wider = levelAbsorbers.find(({ filter }) => filter.test(text, 0, text.length));
     if (wider !== undefined) {

@@ -44,9 +44,7 @@ export function newJob(workClass: WorkClass): Job {
 /** Returns the job of the query that owns this abort signal, or a new job if there is no signal. */
 export function queryJob(signal: AbortSignal | undefined): Job {
   if (signal === undefined) return newJob("query");
-  let job = queryJobs.get(signal);
-  if (job === undefined) queryJobs.set(signal, (job = newJob("query")));
-  return job;
+  return getOrInsert(queryJobs, signal, () => newJob("query"));
 }
 
 /** The query tag with which rulers mark their queries. */

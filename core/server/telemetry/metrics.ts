@@ -86,13 +86,12 @@ export class Metrics implements Meter {
   }
 
   #createSeries(name: string, kind: Kind, labels: MetricLabels): Series | undefined {
-    let family = this.#families.get(name);
-    if (family === undefined) {
+    const family = getOrInsert(this.#families, name, () => {
       // A registry without any definitions prints no help texts.
       const help =
         this.#definitions.get(name)?.help ?? (this.#definitions.size > 0 ? defaultHelp(name) : "");
-      this.#families.set(name, (family = { kind, help, series: new Map() }));
-    }
+      return { kind, help, series: new Map() };
+    });
     if (family.series.size >= MAX_SERIES_PER_FAMILY) {
       if (name !== DROPPED_SERIES_METRIC) this.count(DROPPED_SERIES_METRIC, 1, { metric: name });
       return undefined;

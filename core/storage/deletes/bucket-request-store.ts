@@ -6,6 +6,7 @@
  * Every step, and a cancellation, adds its own object, so concurrent writers and crashes are safe.
  * The state of a request is assembled by listing its objects.
  */
+
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import type {
   DeleteReceipt,
@@ -13,6 +14,7 @@ import type {
   UnreadableDeleteRequest,
 } from "../../model/delete-request.ts";
 import { assert, BadRequest, Corrupt } from "../../model/errors.ts";
+import { getOrInsert } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { DeleteRequests, RewrittenRequest } from "../../ports/delete-requests.ts";
@@ -182,16 +184,12 @@ export class BucketDeleteRequests implements DeleteRequests {
       const parsedKey = parseRequestKey(key);
       if (parsedKey === undefined) continue;
       const name = `${parsedKey.tenant}/${parsedKey.id}`;
-      let entry = found.get(name);
-      if (entry === undefined) {
-        entry = {
-          tenant: parsedKey.tenant,
-          id: parsedKey.id,
-          rewritten: new Map(),
-          done: new Map(),
-        };
-        found.set(name, entry);
-      }
+      const entry = getOrInsert(found, name, () => ({
+        tenant: parsedKey.tenant,
+        id: parsedKey.id,
+        rewritten: new Map(),
+        done: new Map(),
+      }));
       listed.push({ entry, key, parsedKey });
     }
     await mapConcurrent(listed, CONCURRENT_READS, ({ entry, key, parsedKey }) =>

@@ -5,6 +5,7 @@
  */
 
 import { LRUCache } from "lru-cache";
+import { getOrInsert } from "../../model/maps.ts";
 import type { Clock } from "../../ports/clock.ts";
 
 /** The minimum time between cuts, so that one burst of SlowDowns counts once. */
@@ -82,20 +83,15 @@ export class AdaptiveRateLimiter {
   }
 
   #getState(prefix: string): PrefixState {
-    let state = this.#prefixes.get(prefix);
-    if (state === undefined) {
-      state = {
-        rate: Number.POSITIVE_INFINITY,
-        rateAfterCut: 0,
-        lastCutMs: Number.NEGATIVE_INFINITY,
-        lastIncreaseMs: 0,
-        nextMs: 0,
-        windowRequests: 0,
-        windowStartMs: this.#clock.ticksMs(),
-      };
-      this.#prefixes.set(prefix, state);
-    }
-    return state;
+    return getOrInsert<string, PrefixState>(this.#prefixes, prefix, () => ({
+      rate: Number.POSITIVE_INFINITY,
+      rateAfterCut: 0,
+      lastCutMs: Number.NEGATIVE_INFINITY,
+      lastIncreaseMs: 0,
+      nextMs: 0,
+      windowRequests: 0,
+      windowStartMs: this.#clock.ticksMs(),
+    }));
   }
 }
 

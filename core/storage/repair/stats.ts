@@ -7,6 +7,7 @@
 import { DistinctCount } from "../../lib/text/distinct-count.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
+import { getOrInsert } from "../../model/maps.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import type { ChunkStore } from "../store/chunks/chunk-store.ts";
 import type { IndexReader } from "../tsdb/reader.ts";
@@ -199,21 +200,16 @@ class StatsCollector {
   }
 
   #getTenantSum(tenant: string): TenantSum {
-    let sum = this.#tenants.get(tenant);
-    if (sum === undefined) {
+    return getOrInsert(this.#tenants, tenant, () => {
       const totals = { chunks: 0, lines: 0, bytes: 0 };
       const times = { fromMs: Number.POSITIVE_INFINITY, throughMs: Number.NEGATIVE_INFINITY };
-      sum = { ...totals, ...times, streams: new DistinctCount(), labels: new Map() };
-      this.#tenants.set(tenant, sum);
-    }
-    return sum;
+      return { ...totals, ...times, streams: new DistinctCount(), labels: new Map() };
+    });
   }
 }
 
 function getValueCounter({ labels }: TenantSum, name: string): DistinctCount {
-  let values = labels.get(name);
-  if (values === undefined) labels.set(name, (values = new DistinctCount()));
-  return values;
+  return getOrInsert(labels, name, () => new DistinctCount());
 }
 
 function addChunk(sum: ChunkTotals, { kb, entries }: ChunkRef): void {
