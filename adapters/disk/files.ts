@@ -83,13 +83,9 @@ export async function createSyncedFile(
     const { O_WRONLY, O_CREAT, O_EXCL, O_SYNC } = fs.constants;
     return await writeFile(path, bytes, { flag: O_WRONLY | O_CREAT | O_EXCL | O_SYNC });
   }
-  const file = await open(path, "wx");
-  try {
-    for (const piece of bytes instanceof Uint8Array ? [bytes] : bytes) await file.writeFile(piece);
-    await (fullSync?.(file.fd) ?? file.sync());
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path, "wx");
+  for (const piece of bytes instanceof Uint8Array ? [bytes] : bytes) await file.writeFile(piece);
+  await (fullSync?.(file.fd) ?? file.sync());
 }
 
 /**
@@ -129,12 +125,8 @@ export async function readRange(
     const range = Bun.file(path).slice(offset, offset + size);
     return await range.bytes();
   }
-  const file = await open(path);
-  try {
-    return await readFrom(file, offset, size, shared);
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path);
+  return await readFrom(file, offset, size, shared);
 }
 
 const SMALL_RANGE_BYTES = 1 << 20;

@@ -6,8 +6,10 @@
  * payload's MD5 (16 bytes).
  * - 2, a stream: arbitrary bytes follow in both directions.
  */
+
 import { createHash } from "node:crypto";
-import { createServer, type Server, type Socket } from "node:net";
+import { once } from "node:events";
+import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 import { createServer as createTlsServer, type TlsOptions } from "node:tls";
 import type {
@@ -208,14 +210,8 @@ async function readAll(stream: GossipStream, first: Uint8Array): Promise<Uint8Ar
 }
 
 /** Starts listening, and resolves to the port that was bound. */
-export function listenOn(server: Server, host: string, port: number): Promise<number> {
-  return new Promise((resolve, reject) => {
-    server.once("error", reject);
-    server.listen({ host, port }, () => {
-      server.off("error", reject);
-      server.on("error", () => {});
-      const address = server.address();
-      resolve(typeof address === "object" && address !== null ? address.port : port);
-    });
-  });
+export async function listenOn(server: Server, host: string, port: number): Promise<number> {
+  await once(server.listen({ host, port }), "listening");
+  server.on("error", () => {});
+  return (server.address() as AddressInfo).port;
 }

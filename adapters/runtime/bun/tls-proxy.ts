@@ -6,7 +6,9 @@
  * added to the byte stream, so nothing can be forged. A local process that connects directly is
  * rejected, because its source port is not one of the proxy's.
  */
+
 import { constants, createPrivateKey, X509Certificate } from "node:crypto";
+import { once } from "node:events";
 import { type AddressInfo, connect, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createServer, type TLSSocket, type TlsOptions } from "node:tls";
@@ -142,13 +144,7 @@ export async function startTlsProxy({
     client.on("error", () => backend.destroy());
   }
 
-  await new Promise<void>((resolve, reject) => {
-    server.once("error", reject);
-    server.listen({ port, ...(hostname === "" ? {} : { host: hostname }) }, () => {
-      server.off("error", reject);
-      resolve();
-    });
-  });
+  await once(server.listen({ port, ...(hostname === "" ? {} : { host: hostname }) }), "listening");
   return {
     port: (server.address() as AddressInfo).port,
     findPeerByPort: (from) => peerBySourcePort.get(from),

@@ -1,5 +1,6 @@
 /** `lokits fmt`: pretty-prints a query from standard input. */
 
+import { text } from "node:stream/consumers";
 import { type ArgsDef, defineCommand } from "citty";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
 import { prettyExpr } from "../../../core/logql/syntax/pretty.ts";
@@ -28,9 +29,7 @@ Examples:
 async function fmt(rawArgs: readonly string[]): Promise<number> {
   const flags = parseFlags(rawArgs, args);
   rejectExtraArgs(flags, args);
-  const buffers: Buffer[] = [];
-  for await (const buffer of process.stdin) buffers.push(buffer as Buffer);
-  await print([formatQuery(Buffer.concat(buffers).toString().trim(), flags.text("output"))]);
+  await print([formatQuery((await text(process.stdin)).trim(), flags.text("output"))]);
   return 0;
 }
 

@@ -28,12 +28,8 @@ export async function findOwnAddress(config: Config): Promise<OwnAddress> {
 
 /** Connecting a UDP socket asks the routing table, and sends nothing. */
 async function findSourceAddress(peer: string): Promise<string> {
-  const socket = createSocket(isIPv6(peer) ? "udp6" : "udp4");
-  try {
-    socket.connect(7946, peer);
-    await once(socket, "connect");
-    return socket.address().address;
-  } finally {
-    socket.close();
-  }
+  await using socket = createSocket(isIPv6(peer) ? "udp6" : "udp4");
+  socket.connect(7946, peer);
+  await once(socket, "connect");
+  return socket.address().address;
 }

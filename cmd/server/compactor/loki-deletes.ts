@@ -2,7 +2,7 @@
  * Imports the delete requests that Loki accepted but had not carried out when lokits replaced it,
  * so that their lines are still deleted. Loki's database files are read but never changed.
  */
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtempDisposable, readFile, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ignoreErrorCodes } from "../../../adapters/disk/files.ts";
@@ -142,20 +142,16 @@ async function readLocalBoltFile(workingDir: string): Promise<DeleteRequest[] | 
 async function decodeSqlite(file: Uint8Array, workingDir: string): Promise<DeleteRequest[]> {
   const { SqliteDeleteRequests } = await import("../../../adapters/sqlite/delete-requests.ts");
   // In a container the temporary directory is often read-only.
-  const folder = await mkdtemp(join(tmpdir(), "lokits-deletes-")).catch(() =>
-    mkdtemp(join(workingDir, "import-")),
+  await using folder = await mkdtempDisposable(join(tmpdir(), "lokits-deletes-")).catch(() =>
+    mkdtempDisposable(join(workingDir, "import-")),
   );
+  const path = join(folder.path, "copy.sqlite");
+  await writeFile(path, file);
+  const database = new SqliteDeleteRequests(path, { clock: runtime.clock });
   try {
-    const path = join(folder, "copy.sqlite");
-    await writeFile(path, file);
-    const database = new SqliteDeleteRequests(path, { clock: runtime.clock });
-    try {
-      // The file may contain requests written by Loki as well as requests written by lokits.
-      return [...database.listLokiRequests(), ...(await database.list())];
-    } finally {
-      await database.close();
-    }
+    // The file may contain requests written by Loki as well as requests written by lokits.
+    return [...database.listLokiRequests(), ...(await database.list())];
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await database.close();
   }
 }

@@ -96,8 +96,7 @@ class ChunkReferences {
 
   static async read(options: OrphanSearchOptions, scratch: Scratch): Promise<ChunkReferences> {
     const days = options.deleteRun && spannedDays(options.deleteRun.ranges);
-    const files: IndexFile[] = [];
-    for await (const file of indexFiles(options, days)) files.push(file);
+    const files = await Array.fromAsync(indexFiles(options, days));
     const references = new ChunkReferences(files, options, scratch);
     await addMarkedChunks(await references.#readFiles(undefined), options);
     return references;
