@@ -98,6 +98,11 @@ export class Corrupt extends Error {
   override readonly name = "Corrupt";
 }
 
+/** For `catch`: turns Corrupt into undefined, and rethrows any other error. */
+export function ignoreCorrupt(error: unknown): undefined {
+  if (!(error instanceof Corrupt)) throw error;
+}
+
 /**
  * Decompressed data exceeds its limit: a decompression bomb, or a limit too low for the stored
  * data.

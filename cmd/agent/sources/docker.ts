@@ -5,6 +5,7 @@
  *
  * A container's read position is saved under the key `cursor-<id>` as in promtail.
  */
+
 import { isDeepStrictEqual } from "node:util";
 import { asItems, asMillis, asString, asStrings } from "../../../core/agent/config/values.ts";
 import { Entry } from "../../../core/agent/entry.ts";
@@ -30,7 +31,7 @@ import { SkipDetector } from "../../../core/agent/sources/docker-skips.ts";
 import type { TargetStatus } from "../../../core/agent/status-pages.ts";
 import { relabelEntry } from "../../../core/agent/target.ts";
 import type { Item } from "../../../core/config/value.ts";
-import { Corrupt } from "../../../core/model/errors.ts";
+import { ignoreCorrupt } from "../../../core/model/errors.ts";
 import { ContainerLog, type LogResponse } from "./container-log.ts";
 import { DockerApi, DockerNotFoundError } from "./docker-api.ts";
 import { DockerEvents } from "./docker-events.ts";
@@ -498,7 +499,3 @@ export class DockerSource implements Source {
 }
 
 /** Some daemons end a response with an error where the log is damaged. */
-function ignoreCorrupt(error: unknown): undefined {
-  if (error instanceof Corrupt) return undefined;
-  throw error;
-}

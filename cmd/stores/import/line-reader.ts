@@ -15,6 +15,7 @@ import {
 } from "../../../core/analysis/logfile/records/record.ts";
 import { fromUtf8 } from "../../../core/lib/bytes/text.ts";
 import { waitAtMost } from "../../../core/lib/concurrency/timeout.ts";
+import { unlessAborted } from "../../../core/lib/concurrency/unless-aborted.ts";
 import { UTC } from "../../../core/lib/go/zone.ts";
 import { createLabels, labelValue, printLabels } from "../../../core/lib/labels/labels.ts";
 import { messageLevel } from "../../../core/lib/log-format/message-level.ts";
@@ -269,11 +270,8 @@ export async function* readLineBatches(
   { detectsLevel, signal }: { detectsLevel: boolean; signal: AbortSignal },
 ): AsyncGenerator<LineBatch> {
   const bounds = new LineBounds();
-  const stopped = new Promise<undefined>((resolve) => {
-    signal.addEventListener("abort", () => resolve(undefined), { once: true });
-  });
   while (!signal.aborted) {
-    const text = await Promise.race([reader.next(), stopped]);
+    const text = await unlessAborted(signal, Promise.resolve(reader.next()));
     if (text === undefined) return;
     bounds.split(text);
     if (reader.isMultiline) joinEvents(text, bounds, reader.timestamper);

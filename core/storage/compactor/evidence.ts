@@ -13,7 +13,7 @@ import { once } from "../../lib/concurrency/once.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { labelsEqual } from "../../lib/labels/labels.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
-import { Bug, StoreUnreachable } from "../../model/errors.ts";
+import { Bug, ignoreCorrupt, StoreUnreachable } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
@@ -34,7 +34,7 @@ import {
   overlaps,
   toChunkLocation,
 } from "./index-lookup.ts";
-import { BlockReader, ignoreCorrupt, UncoveredLines } from "./line-coverage.ts";
+import { BlockReader, UncoveredLines } from "./line-coverage.ts";
 import { readMarkFiles, type StoredMark } from "./marks.ts";
 import { type PolicyInForceDeps, readPolicyInForce } from "./retention-policy.ts";
 import { limitToShare, reserveForTask, withTaskMemory } from "./task-memory.ts";

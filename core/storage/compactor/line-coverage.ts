@@ -6,7 +6,7 @@ import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { compareTimes, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { Block } from "../../model/block.ts";
-import { Corrupt } from "../../model/errors.ts";
+import { ignoreCorrupt } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import {
@@ -117,11 +117,6 @@ export class UncoveredLines {
       if (rows.length > 0) yield rows.length === block.rows ? block : pickRows(block, rows);
     }
   }
-}
-
-export function ignoreCorrupt(error: unknown): undefined {
-  if (error instanceof Corrupt) return undefined;
-  throw error;
 }
 
 /** Sets `found[row]` for each entry of `block` that `other` has too. Both are in time order. */

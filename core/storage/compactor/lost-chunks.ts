@@ -8,7 +8,7 @@
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
-import { Corrupt } from "../../model/errors.ts";
+import { Corrupt, ignoreCorrupt } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import { getIndexVersion, type Schema } from "../../model/schema.ts";
@@ -208,10 +208,6 @@ async function copyReadableBlocks(
     if (block !== undefined) builder.appendBlock(block);
   }
   return builder.rows === 0 ? undefined : await builder.closeAs({ ...chunk, labels });
-}
-
-function ignoreCorrupt(error: unknown): undefined {
-  if (!(error instanceof Corrupt)) throw error;
 }
 
 /** Both ranges include their ends. */

@@ -6,12 +6,14 @@
  * A chunk is ours if one of our writers has claimed it, or if it shares a line with an indexed chunk,
  * as it does when a writer without claims, such as Loki, has flushed the lines again after a crash.
  */
+
 import { Pacer } from "../../lib/concurrency/pacer.ts";
+import { ignoreCorrupt } from "../../model/errors.ts";
 import type { ChunkName } from "../chunk/keys.ts";
 import { isObjectRefused } from "../objstore/failure.ts";
 import { readClaims } from "../store/upload-claims.ts";
 import { IndexView, toChunkLocation } from "./index-lookup.ts";
-import { BlockReader, ignoreCorrupt, UncoveredLines } from "./line-coverage.ts";
+import { BlockReader, UncoveredLines } from "./line-coverage.ts";
 import type { Orphan, OrphanSearchOptions } from "./orphan-search.ts";
 
 export async function selectOwnOrphans(

@@ -7,7 +7,7 @@
  * tells ours from another program's, and orphan-indexing.ts indexes them.
  */
 
-import { Unavailable } from "../../model/errors.ts";
+import { ignoreCorrupt, Unavailable } from "../../model/errors.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { isObjectRefused } from "../objstore/failure.ts";
 import { removeClaims } from "../store/upload-claims.ts";
@@ -16,7 +16,6 @@ import { listSchemaTables } from "./compact-table.ts";
 import type { DeleteRun } from "./delete-run.ts";
 import { findForeignIndex } from "./foreign-index.ts";
 import { toChunkLocation } from "./index-lookup.ts";
-import { ignoreCorrupt } from "./line-coverage.ts";
 import { findTakeoverMs } from "./loki-takeover.ts";
 import { hasLinesToDelete, indexOrphans, type OrphanIndexingOptions } from "./orphan-indexing.ts";
 import { selectOwnOrphans } from "./orphan-ownership.ts";

@@ -4,17 +4,18 @@
  * jump: the elapsed time of a running compactor, a remote store's own clock, and a gap since the
  * last pass that is too long for a stop.
  */
+
 import {
   decodeVersionedJson,
   encodeVersionedJson,
   readIntegerField,
 } from "../../lib/bytes/versioned-json.ts";
+import { ignoreCorrupt } from "../../model/errors.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { MeasureDisk, ObjectStore } from "../../ports/object-store.ts";
 import { RETENTION_CLOCK_KEY } from "./keys.ts";
 import { findModifiedMs, listAndProbeTerms, readTerm } from "./lease-terms.ts";
-import { ignoreCorrupt } from "./line-coverage.ts";
 
 /** A smaller step is taken for a correction. */
 const MAX_STEP_MS = DAY_MS;
