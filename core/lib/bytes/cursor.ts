@@ -55,11 +55,6 @@ export class ByteCursor {
     return this.#view.getUint32(offset, true);
   }
 
-  u16(): number {
-    const offset = this.#skip(2);
-    return this.#view.getUint16(offset);
-  }
-
   /** Reads a big-endian unsigned 64-bit integer. */
   u64(): bigint {
     const offset = this.#skip(8);

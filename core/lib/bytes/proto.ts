@@ -97,11 +97,6 @@ export class ProtoReader {
     return new DataView(bytes.buffer, bytes.byteOffset, 8).getBigUint64(0, true);
   }
 
-  fixed32(): number {
-    this.#expectWireType(WIRE.fixed32);
-    return this.#cursor.u32le();
-  }
-
   skip(): void {
     switch (this.wireType) {
       case WIRE.varint:
