@@ -59,3 +59,9 @@ function concat(...parts: Uint8Array[]): Uint8Array {
     parts.reduce((size, part) => size + part.length, 0),
   );
 }
+
+test("all zstd frames of a block are read", async () => {
+  const frame = await bunCodecs.compress(ENCODINGS.zstd, utf8("ab"));
+  const both = concatBytes([frame, frame], 2 * frame.length);
+  assert.deepEqual(await bunCodecs.decompress(ENCODINGS.zstd, both, { maxBytes: 4 }), utf8("abab"));
+});

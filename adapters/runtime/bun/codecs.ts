@@ -11,7 +11,7 @@ import {
   createBoundedDecompressor,
   withLokiHeader,
 } from "../../../core/lib/compress/deflate.ts";
-import { readZstdFrames, type ZstdFrame } from "../../../core/lib/compress/zstd.ts";
+import { readZstdFrames, type ZstdFrame, zstdDecode } from "../../../core/lib/compress/zstd.ts";
 import { Corrupt } from "../../../core/model/errors.ts";
 import { type Codecs, ENCODINGS, type Encoding } from "../../../core/ports/codecs.ts";
 
@@ -55,6 +55,8 @@ export const bunCodecs: Codecs = createCodecs({
     // Bun returns partial output for a truncated frame without an error, so check the frames
     // first.
     const frames = readZstdFrames(bytes, maxBytes);
+    // Deno would return only the first frame. Neither Loki nor lokits writes several.
+    if (frames.length > 1) return zstdDecode(bytes, maxBytes);
     const isSized = IS_BUN && frames.length === 1 && declaresSmallSize(frames[0]!);
     return isSized ? decompressSizedZstdFrame(bytes) : decompressZstd(bytes, maxBytes, sizeHint);
   },
