@@ -284,6 +284,9 @@ export class IngesterRole {
     const ring = rings.ring("ingester");
     const ownership = new Ownership({ ring, selfId, replicationFactor, clock });
     ingester.ownership = ownership;
+    // The other replicas have counted the lines that this one has restored.
+    for (const { stream, bytes } of ingester.lines.chunks.values())
+      ownership.notePush(ingester.instance(stream.tenant), bytes);
     lifecycle.flusher.sharing = new SharedFlush({
       ...ingester.deps,
       holder: ingester.memory.holder,
