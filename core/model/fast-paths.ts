@@ -69,7 +69,7 @@ export const FAST_PATHS = {
    * Remote ingesters compare their copies by digests, and each scans the streams that it owns. One
    * that makes so many copies differ may be left out.
    */
-  snapshots: new FastPath({ maxComparedCopies: 1000 }),
+  snapshots: new FastPath({ maxComparedCopies: 128 }),
   /** One replica owns all streams of a tenant that has fewer, and pushes less in two hours. */
   smallTenants: new FastPath({ maxBytes: 128 << 20, maxStreams: 8192 }),
   /** Remote ingesters aggregate their own lines. */

@@ -70,7 +70,7 @@ export const SNAPSHOT_REQUEST = message({
   omitsDigests: [8, bool],
   /** A bitmap of positions. */
   outlined: [9, bytes],
-  /** For `describe`: some streams are read here because their owner has not responded. */
+  /** For `describe`: the streams are read here in place of their owners' copies. */
   standsIn: [10, bool],
 });
 

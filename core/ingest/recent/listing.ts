@@ -114,9 +114,10 @@ export class SpanLister {
     if (!results.includes("unreadable")) listing.matchingKeys = keys;
   }
 
-  /** The newest rows of every chunk must be in the view. */
+  /** The newest rows of every chunk must be in the view, and so must the indexes that it counts on. */
   #getListing(): Listing {
-    if (this.#listing?.lastBuffer !== this.#lines.buffer)
+    const { buffer, extensions } = this.#lines;
+    if (this.#listing?.lastBuffer !== buffer || this.#listing.extensions !== extensions)
       this.#listing = new Listing(this.#lines, this.#select, this.#usesIndex, this.#clock);
     return this.#listing;
   }
@@ -124,6 +125,7 @@ export class SpanLister {
 
 class Listing {
   readonly lastBuffer: RowBuffer;
+  readonly extensions: number;
   /** If set, the indexed rows of other chunks cannot match the query. */
   matchingKeys: ReadonlySet<number> | undefined;
   readonly select: Select;
@@ -140,6 +142,7 @@ class Listing {
   constructor(lines: RecentLines, select: Select, usesIndex: boolean, clock: Clock) {
     this.#lines = lines;
     this.lastBuffer = lines.buffer;
+    this.extensions = lines.extensions;
     const { tenant, signal } = select;
     this.select = select;
     this.firstMs = nsToMsCeil(select.from);

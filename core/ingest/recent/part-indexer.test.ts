@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { RowTuple } from "../../../fixtures/push/rows.ts";
+import { newScanStats } from "../../model/stats.ts";
 import { Random } from "../../sim/random.ts";
 import { LOWER, randomText, times } from "../../storage/segment/testing/random-text.ts";
 import type { Ownership } from "../ingester/ownership.ts";
@@ -15,6 +16,70 @@ async function count(testbed: Testbed): Promise<unknown[]> {
   testbed.indexedLines = 0;
   return [await testbed.query("a", COUNT), testbed.indexedLines];
 }
+
+/** Leaves the streams with this text in their labels to another replica, and owns the others. */
+function disown({ ingester }: Testbed, text: string): void {
+  const locate = (_: string, { labelText }: { labelText: string }) => ({
+    rank: Number(labelText.includes(text)),
+  });
+  ingester.ownership = { refresh() {}, notePush() {}, locate } as unknown as Ownership;
+}
+
+/** Makes three parts that each have a line of every stream. The second has no own line. */
+async function startAsReplica(): Promise<Testbed> {
+  const testbed = await new Testbed().start();
+  disown(testbed, "foreign");
+  await testbed.push("a", "old", [[START / 2n, "old"]]);
+  for (const second of [1n, 2n, 3n]) {
+    for (const app of second === 2n ? ["foreign"] : ["own", "foreign"])
+      await testbed.push("a", app, [[START + second * SECOND, `${app} ${second}`]]);
+    await testbed.index();
+  }
+  return testbed;
+}
+
+test("the earlier lines of a stream are indexed once this replica answers for it", async () => {
+  const testbed = await startAsReplica();
+  assert.deepEqual(await count(testbed), [5, 2]);
+  disown(testbed, "nothing");
+  await testbed.wait(6);
+  assert.deepEqual(await count(testbed), [5, 5]);
+  // A part is extended only once, although the stream is left and taken over again.
+  const indexes = testbed.ingester.lines.parts.map(({ index }) => index);
+  disown(testbed, "foreign");
+  await testbed.push("a", "own", [[START + 4n * SECOND, "own 4"]]);
+  await testbed.push("a", "foreign", [[START + 4n * SECOND, "foreign 4"]]);
+  await testbed.index();
+  assert.deepEqual(await count(testbed), [7, 3]);
+  disown(testbed, "nothing");
+  await testbed.wait(6);
+  assert.deepEqual(await count(testbed), [7, 7]);
+  assert.ok(indexes.every((index, at) => testbed.ingester.lines.parts[at]!.index === index));
+});
+
+test("a query that began before the indexes were extended uses none of them for more than it has", async () => {
+  const testbed = await startAsReplica();
+  const { ingester } = testbed;
+  const { signal } = new AbortController();
+  const select = { tenant: ingester.tenants()[0]!, matchers: [], from: 0n, through: 2n * START };
+  const streams = [...ingester.find(select.tenant)!.streams()];
+  const [own, foreign] = ["own", "foreign"].map(
+    (app) => streams.find(({ labelText }) => labelText.includes(app))!.chunks[0]!,
+  );
+  const lister = await ingester.prepareQuery({ ...select, signal }, streams);
+  const before = lister.createSpan(own!)!.indexed!;
+  disown(testbed, "nothing");
+  await testbed.wait(6);
+  const access = { stats: newScanStats() };
+  const { groups, key, firstIndexedPart } = lister.createSpan(foreign!)!.indexed!;
+  const tables = await Promise.all(groups.map(({ listRuns }) => listRuns(access)));
+  assert.deepEqual(
+    [firstIndexedPart, tables.filter(({ keys }) => keys.includes(key)).length],
+    [0, 3],
+  );
+  // The file now has other bytes, so the scan must fall back to the text.
+  await assert.rejects(before.groups[0]!.listRuns(access), /replaced/);
+});
 
 test("the part of a tenant without queries is indexed only after a delay", async () => {
   const testbed = await new Testbed().start();
@@ -42,10 +107,7 @@ test("an index in memory gives way to other holders, and is built again", async 
 
 test("very old lines and those of another replica stay text beside indexed ones", async () => {
   const testbed = await new Testbed().start();
-  const locate = (_: string, { labelText }: { labelText: string }) => ({
-    rank: Number(labelText.includes("foreign")),
-  });
-  testbed.ingester.ownership = { refresh() {}, notePush() {}, locate } as unknown as Ownership;
+  disown(testbed, "foreign");
   await testbed.push("a", "own", createRows(10));
   await testbed.push("a", "foreign", createRows(5));
   await testbed.push("a", "old", [[START / 2n, "old"]]);

@@ -27,7 +27,7 @@ import {
 } from "../../storage/part/part-index.ts";
 import type { ReadRange } from "../../storage/part/section.ts";
 import { openSegment } from "../../storage/segment/reader.ts";
-import { MAX_SPAN_MS } from "../../storage/segment/timestamps.ts";
+import { advanceExtension } from "./extend-indexes.ts";
 import { type Part, type PartIndex, readFileRange } from "./part.ts";
 import { INDEX_SUFFIX } from "./part-keeper.ts";
 import type { PlannedChunk } from "./planned-chunk.ts";
@@ -43,6 +43,9 @@ const BACKOFF_MS = 30_000;
 /** Without queries, a part is not indexed if open chunks have less than this fraction of its rows. */
 const MIN_OPEN_FRACTION = 1 / 4;
 const NEWEST_PARTS = 2;
+/** Looking for indexes to extend visits every chunk. */
+const EXTENSION_PERIOD_MS = 5000;
+const LACKED_KEY_BYTES = 32;
 const MAX_CACHE_BYTES = 128 << 20;
 const CACHE_FRACTION = 1 / 2;
 
@@ -65,6 +68,7 @@ export class PartIndexer {
   /** When each part was first seen. Infinity marks one that gets no index. */
   readonly #seenMs = new WeakMap<Part, number>();
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
+  #nextExtensionMs = Number.NEGATIVE_INFINITY;
   #builds = 0;
   #isStopped = false;
   #updating: Promise<void> | undefined;
@@ -84,12 +88,16 @@ export class PartIndexer {
   async restore(disk: WalDisk): Promise<void> {
     for (const part of this.#lines.parts) {
       const path = part.path + INDEX_SUFFIX;
-      const read = createFileReader(disk, path);
+      const read = createFileReader(disk, part);
       try {
         const fileBytes = await disk.size(path);
         const { layout, omittedKeys } = await readIndexTrailer(read, fileBytes);
-        this.#noteOmitted(part, omittedKeys);
-        part.index = await this.#open(part, layout, read, { fileBytes, memoryBytes: 0 });
+        const lackedKeys = this.#noteOmitted(part, omittedKeys);
+        part.index = await this.#open(part, layout, read, {
+          fileBytes,
+          memoryBytes: 0,
+          lackedKeys,
+        });
       } catch {
         // The part had no index yet, or a crash has cut it off. It gets a new one.
       }
@@ -142,7 +150,7 @@ export class PartIndexer {
   async #update(): Promise<void> {
     const { clock, logger } = this.#deps;
     for (let part = this.#findDue(); part !== undefined; part = this.#findDue()) {
-      if (!this.#lines.parts.slice(-NEWEST_PARTS).includes(part)) {
+      if (part.isExtended || !this.#lines.parts.slice(-NEWEST_PARTS).includes(part)) {
         this.#caughtUp?.resolve();
         this.#caughtUp = undefined;
       }
@@ -173,9 +181,22 @@ export class PartIndexer {
       if (nowMs - queriedMs > QUERIED_FOR_MS) this.#queriedMs.delete(tenant);
     const waiting = this.#lines.parts.filter(({ index }) => index === undefined);
     for (const part of waiting) if (!this.#seenMs.has(part)) this.#seenMs.set(part, nowMs);
-    return waiting.findLast(
+    const due = waiting.findLast(
       (part) => nowMs - this.#seenMs.get(part)! >= (this.#isQueried(part) ? 0 : UNQUERIED_DELAY_MS),
     );
+    return due ?? this.#beginExtension(nowMs);
+  }
+
+  #beginExtension(nowMs: number): Part | undefined {
+    if (nowMs < this.#nextExtensionMs || this.#queriedMs.size === 0) return undefined;
+    const part = advanceExtension(
+      this.#lines,
+      (chunk) =>
+        !chunk.indexed && this.#queriedMs.has(chunk.stream.tenant) && this.#deps.isWanted(chunk),
+    );
+    if (part === undefined) this.#nextExtensionMs = nowMs + EXTENSION_PERIOD_MS;
+    else part.isExtended = true;
+    return part;
   }
 
   #isQueried({ directory }: Part): boolean {
@@ -195,7 +216,7 @@ export class PartIndexer {
     const { offloadIndexing, codecs, clock } = this.#deps;
     const { directory } = part;
     const { keys, omittedKeys } = await this.#selectChunks(part);
-    this.#noteOmitted(part, omittedKeys);
+    const lackedKeys = this.#noteOmitted(part, omittedKeys);
     if (keys.length === 0) return undefined;
     const isDisposable = !part.isInMemory;
     const bytes = await part.read({ start: 0, end: directory.frames.offsets.at(-1)! });
@@ -213,10 +234,13 @@ export class PartIndexer {
       return await this.#open(part, layout, createReader(built), {
         fileBytes: 0,
         memoryBytes: size,
+        lackedKeys,
       });
     }
     const trailer = encodeIndexTrailer({ layout, omittedKeys });
     const path = part.path + INDEX_SUFFIX;
+    part.index = undefined;
+    part.indexWrites++;
     await content.remove(path);
     const file = await content.append(path, { isScratch: true });
     try {
@@ -228,32 +252,33 @@ export class PartIndexer {
     }
     // The part's files may have been removed meanwhile, and this one may have deleted text.
     if (!this.#lines.parts.includes(part)) return void (await content.remove(path));
-    const sizes = { fileBytes: size + trailer.length, memoryBytes: 0 };
-    return await this.#open(part, layout, createFileReader(content, path), sizes);
+    const sizes = { fileBytes: size + trailer.length, memoryBytes: 0, lackedKeys };
+    return await this.#open(part, layout, createFileReader(content, part), sizes);
   }
 
   /** Divides the part's chunks into those to index and the others. */
   async #selectChunks(part: Part): Promise<{ keys: Float64Array; omittedKeys: number[] }> {
-    const { lastMs } = part.directory.frames;
-    const oldestMs = lastMs.reduce((a, b) => Math.max(a, b)) - MAX_SPAN_MS / 2;
+    const oldestMs = part.findOldestIndexableMs();
+    const isWanted = (chunk: PlannedChunk) => part.isExtended || this.#deps.isWanted(chunk);
     const keys: number[] = [];
     const omittedKeys: number[] = [];
     for (const { key } of await part.readShares()) {
       const chunk = this.#lines.chunks.get(key);
       // A chunk that is stored by now returns after a crash, if the last checkpoint still lists it.
-      if (chunk && chunk.firstMs >= oldestMs && this.#deps.isWanted(chunk)) keys.push(key);
+      if (chunk && chunk.firstMs >= oldestMs && isWanted(chunk)) keys.push(key);
       else omittedKeys.push(key);
     }
     return { keys: Float64Array.from(keys), omittedKeys };
   }
 
-  /** Makes queries read the text of these chunks, up to and including the part. */
-  #noteOmitted({ number }: Part, keys: readonly number[]): void {
-    for (const key of keys) {
-      const chunk = this.#lines.chunks.get(key);
-      if (chunk !== undefined)
-        chunk.firstIndexedPart = Math.max(chunk.firstIndexedPart, number + 1);
-    }
+  /** Makes queries read the text of these chunks, up to and including the part. Returns `lackedKeys`. */
+  #noteOmitted(part: Part, keys: readonly number[]): PartIndex["lackedKeys"] {
+    const chunks = keys.flatMap((key) => this.#lines.chunks.get(key) ?? []);
+    for (const chunk of chunks)
+      chunk.firstIndexedPart = Math.max(chunk.firstIndexedPart, part.number + 1);
+    const oldestMs = part.findOldestIndexableMs();
+    const areTooOld = chunks.every(({ firstMs }) => firstMs < oldestMs);
+    return areTooOld ? new Set(chunks.map(({ key }) => key)) : undefined;
   }
 
   /**
@@ -264,7 +289,7 @@ export class PartIndexer {
     part: Part,
     layout: IndexLayout,
     read: ReadRange,
-    { fileBytes, memoryBytes }: Omit<PartIndex, "groups">,
+    { fileBytes, memoryBytes, lackedKeys }: Omit<PartIndex, "groups">,
   ): Promise<PartIndex> {
     const { segmentSize: size, footerSize } = layout;
     const onDamage = () => {
@@ -288,7 +313,8 @@ export class PartIndexer {
         listRuns: (access) => segment.sections.loadCached(`runs ${number}`, access, load),
       });
     }
-    return { groups, fileBytes, memoryBytes: memoryBytes + segment.memoryBytes };
+    const ownBytes = segment.memoryBytes + LACKED_KEY_BYTES * (lackedKeys?.size ?? 0);
+    return { groups, fileBytes, memoryBytes: memoryBytes + ownBytes, lackedKeys };
   }
 
   #report(): void {
@@ -302,8 +328,14 @@ export class PartIndexer {
   }
 }
 
-function createFileReader(disk: WalDisk, path: string): ReadRange {
-  return (start, size) => readFileRange(disk, path, { start, end: start + size });
+/** A running query may still have an index whose file has been replaced. It then reads the text. */
+function createFileReader(disk: WalDisk, part: Part): ReadRange {
+  const { indexWrites, path } = part;
+  return async (start, size) => {
+    const bytes = await readFileRange(disk, path + INDEX_SUFFIX, { start, end: start + size });
+    if (part.indexWrites !== indexWrites) throw new Corrupt("the index has been replaced");
+    return bytes;
+  };
 }
 
 function createReader({ segment, tables }: BuiltPartIndex): ReadRange {

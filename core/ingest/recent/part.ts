@@ -10,6 +10,7 @@ import {
   readShares,
 } from "../../storage/part/directory.ts";
 import { decodeSection, type Extent } from "../../storage/part/section.ts";
+import { MAX_SPAN_MS } from "../../storage/segment/timestamps.ts";
 import type { ListedPart, PartId } from "../../storage/wal/manifest.ts";
 import type { PlannedChunk } from "./planned-chunk.ts";
 
@@ -22,6 +23,8 @@ export interface PartIndex {
   readonly memoryBytes: number;
   /** 0 if the index is in memory. */
   readonly fileBytes: number;
+  /** Set unless it leaves out streams of other replicas. It then lacks only these chunks. */
+  readonly lackedKeys: ReadonlySet<number> | undefined;
 }
 
 export class Part implements ListedPart {
@@ -32,6 +35,10 @@ export class Part implements ListedPart {
   readonly size: number;
   content: Uint8Array | WalDisk;
   index: PartIndex | undefined;
+  /** How often the file of its index has been replaced. */
+  indexWrites = 0;
+  /** Whether it is indexed for the streams of other replicas too. */
+  isExtended = false;
   /** The chunks whose streams it names, until a checkpoint has listed it. */
   declared: PlannedChunk[] = [];
   /** Whether the last checkpoint lists it, so that its file must stay. */
@@ -57,6 +64,11 @@ export class Part implements ListedPart {
     const { frames, tenants } = this.directory;
     const bytes = FRAME_MEMORY_BYTES * frames.offsets.length + TENANT_MEMORY_BYTES * tenants.size;
     return PART_MEMORY_BYTES + bytes + (this.isInMemory ? this.size : 0);
+  }
+
+  /** An index covers a limited time, so it leaves out the chunks that begin before this. */
+  findOldestIndexableMs(): number {
+    return this.directory.frames.lastMs.reduce((a, b) => Math.max(a, b)) - MAX_SPAN_MS / 2;
   }
 
   /** The bytes must not be changed. */

@@ -64,6 +64,8 @@ export class RecentLines<Stream extends ChunkStream = ChunkStream> {
   buffer: RowBuffer;
   /** Counts the changes of `parts`. */
   epoch = 0;
+  /** Counts the times that chunks got an earlier `firstIndexedPart`, which older indexes do not meet. */
+  extensions = 0;
   /** Called when rows turn out to be lost. They are skipped once it has resolved. */
   onLoss: ((lost: LostRows) => Promise<void>) | undefined;
   /** Held while the list of parts is changed. */

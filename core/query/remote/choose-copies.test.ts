@@ -141,7 +141,27 @@ test("a replica with very many larger copies is left out, if the others are a qu
     return [confirmed.get(listings[0]!)!.length, others.flat().length];
   };
   assert.deepEqual(listRead(2000), [1500, 0]);
-  assert.deepEqual(listRead(400), [0, 700]);
+  assert.deepEqual(listRead(40), [0, 70]);
   assert.deepEqual(listRead(2000, ["b"]), [0, 3500]);
   assert.deepEqual(listRead(2000, [], { ...REPLICATION, replicationFactor: 1 }), [0, 3500]);
+});
+
+test("an owner that has missed pushes of many streams is left out, also under pushes in flight", () => {
+  const listRead = (streams: number, gaps: readonly string[] = []) => {
+    const listings = ["a", "b", "c"].map((id, rank) => {
+      const summaries = new CopySummaries(new ArrayBuffer(SUMMARY_BYTES * streams));
+      for (let token = 0; token < streams; token++) {
+        const rows = id === "a" ? 1 : id === "c" && token % 2 === 0 ? 6 : 5;
+        summaries.set(token, { token, rank, rows, a: rows, b: 0, latest: { a: 1, b: 0 } });
+      }
+      return { member: toMember(id), summaries };
+    });
+    const { others } = confirmCopies(listings, gaps.map(toMember), REPLICATION);
+    const print = ({ listing, isAhead }: Copy<(typeof listings)[0]>) =>
+      listing.member.id + (isAhead ? "+" : "");
+    return [...new Set(others.map((group) => group.map(print).join()))];
+  };
+  assert.deepEqual(listRead(200), ["b,c+", "b"]);
+  assert.deepEqual(listRead(20), ["a,b,c", "a,b"]);
+  assert.deepEqual(listRead(200, ["d"]), ["a,b,c", "a,b"]);
 });

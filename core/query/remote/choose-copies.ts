@@ -75,9 +75,10 @@ export function confirmCopies<Listing extends PackedSummaries>(
 }
 
 /**
- * A replica whose flush lags has many chunks that the others have stored and released, and one that
- * has just started lacks its digests. Comparing such copies would take most of a query's time. If the
- * others suffice for a complete read, they are left out, as if that replica had not responded.
+ * A replica whose flush lags has many chunks that the others have stored and released, one that has
+ * just started lacks its digests, and one that was down has missed pushes. Comparing such copies would
+ * take most of a query's time. If the others suffice for a complete read, they are left out, as if that
+ * replica had not responded.
  */
 function chooseAmongMany<Listing extends MemberSummaries>(
   listings: readonly Listing[],
@@ -85,33 +86,36 @@ function chooseAmongMany<Listing extends MemberSummaries>(
   replication: Replication,
 ): Copy<Listing>[][] {
   const groups = chooseCopies(listings, gaps, replication);
-  const work = countComparedCopies(groups);
+  const compared = groups.filter(isCompared).flat();
+  const work = compared.length;
   if (work === 0 || work < FAST_PATHS.snapshots.thresholds.maxComparedCopies) return groups;
-  const findHighest = (measure: (rows: number) => number) => {
-    const sums = listings.map(({ summaries }) =>
-      summaries.reduce((sum, { rows }) => sum + measure(rows), 0),
-    );
-    return listings[sums.indexOf(Math.max(...sums))]!;
+  const findHighest = (measure: (listing: Listing) => number) => {
+    const values = listings.map(measure);
+    return listings[values.indexOf(Math.max(...values))]!;
   };
-  const candidates = [findHighest((rows) => rows), findHighest((rows) => Number(rows < 0))];
+  const owned = Map.groupBy(compared.filter(isOwned), ({ listing }) => listing);
+  const candidates = [
+    findHighest(({ summaries }) => summaries.reduce((sum, { rows }) => sum + rows, 0)),
+    findHighest(({ summaries }) => summaries.filter(({ rows }) => rows < 0).length),
+    findHighest((listing) => owned.get(listing)?.length ?? 0),
+  ];
   for (const omitted of new Set(candidates)) {
     const unheard = [...gaps, omitted.member];
     if (!isMinority(unheard, replication)) continue;
     const others = listings.filter((listing) => listing !== omitted);
     const fewer = chooseCopies(others, unheard, replication);
-    if (2 * countComparedCopies(fewer) < work) return fewer;
+    if (2 * fewer.filter(isCompared).flat().length < work) return fewer;
   }
   return groups;
 }
 
-/** Leaves out the owners' copies that are read alone. */
-function countComparedCopies(groups: readonly (readonly Copy<MemberSummaries>[])[]): number {
-  let count = 0;
-  for (const group of groups) {
-    const { listing, position } = group[0]!;
-    if (group.length > 1 || listing.summaries[position]!.rank > 0) count += group.length;
-  }
-  return count;
+/** A copy that is merely a push ahead needs no comparison. */
+export function isCompared(group: readonly Copy<unknown>[]): boolean {
+  return group.some(({ isAhead }, index) => index > 0 && !isAhead);
+}
+
+function isOwned({ listing, position }: Copy<MemberSummaries>): boolean {
+  return listing.summaries[position]!.rank === 0;
 }
 
 /** Whether these lists have the owner's copy of every stream, and all other copies equal it. */

@@ -20,7 +20,7 @@ import type { Direction } from "../../ports/query-service.ts";
 import { decodeDigests } from "../../storage/segment/digests.ts";
 import { toUnsizedRef } from "../../storage/store/chunks/ingester-chunks.ts";
 import { toBlockHandle } from "../../storage/store/open-span.ts";
-import type { ChosenCopies, Copy } from "./choose-copies.ts";
+import { type ChosenCopies, type Copy, isCompared } from "./choose-copies.ts";
 import { findDifferences, type Interval, invertIntervals, sliceDigests } from "./differences.ts";
 import type { Listing, Page, PageRequest } from "./snapshot.ts";
 import { DeferredStream, type StreamCache, shouldDeferLabels } from "./stream-cache.ts";
@@ -52,9 +52,10 @@ export async function describeCopies(
   const { select, clock } = options;
   select.memory?.reserve(DISPUTED_COPY_BYTES * groups.reduce((sum, { length }) => sum + length, 0));
   const defers = shouldDeferLabels(groups.length, select);
-  for (const [first] of groups) if (!isOwned(first!)) first!.listing.snapshot.standsIn = true;
-  const describe = async (copy: Copy<Listing>) =>
-    toCopy(copy, await copy.listing.snapshot.describe(copy.position), defers, options);
+  const describe = async (copy: Copy<Listing>, index: number, group: readonly Copy<Listing>[]) => {
+    const kind = { omitsDigests: !isCompared(group), standsIn: index === 0 && !isOwned(copy) };
+    return toCopy(copy, await copy.listing.snapshot.describe(copy.position, kind), defers, options);
+  };
   const compared = await Promise.all(groups.map((group) => Promise.all(group.map(describe))));
   const copies: DescribedCopy[] = [];
   const range = { fromMs: nsToMsCeil(select.from), endMs: nsToMsCeil(select.through) + 1 };

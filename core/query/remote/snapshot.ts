@@ -79,6 +79,12 @@ export interface Listing {
   readonly page: Promise<Page> | undefined;
 }
 
+interface DescribeOptions {
+  readonly omitsDigests?: boolean;
+  /** Set if the ingester is read in place of the streams' owners, and so should index them. */
+  readonly standsIn?: boolean;
+}
+
 export interface Page {
   /** By the position of their stream. */
   readonly blocks: ReadonlyMap<number, readonly Block[]>;
@@ -110,8 +116,6 @@ const WHOLE_RANGE = { minTime: 0n, maxTime: 0n };
  * final message with `isLast`.
  */
 export class Snapshot implements RemoteReader {
-  /** Set if this ingester is read in place of an owner that has not responded. */
-  standsIn = false;
   /** Whether any message has arrived, even a keepalive. */
   isAlive = false;
   readonly #requests = new AsyncQueue<Request>();
@@ -119,7 +123,7 @@ export class Snapshot implements RemoteReader {
   readonly #mutex = new Semaphore(1);
   readonly #closing = new AbortController();
   readonly #deps: SnapshotDeps;
-  readonly #describeBatch = new Batch((positions: number[]) => this.describeAll(positions));
+  readonly #describeBatches = new Map<string, Batch<number, StreamDescription>>();
   readonly #openBatch = new Batch((windows: StreamWindow[]) =>
     this.#fetchAll(windows, this.#deps.windowBytes),
   );
@@ -186,9 +190,11 @@ export class Snapshot implements RemoteReader {
     return { snapshot: this, summaries, owned, status, outlines, flushed, page: firstPage };
   }
 
-  /** Returns a stream's chunks with their digests. Calls in one tick share a request. */
-  describe(position: number): Promise<StreamDescription> {
-    return this.#describeBatch.add(position);
+  /** Returns a stream's chunks. Calls in one tick share a request if their options are equal. */
+  describe(position: number, options: DescribeOptions = {}): Promise<StreamDescription> {
+    const create = () => new Batch((positions: number[]) => this.describeAll(positions, options));
+    const key = `${options.omitsDigests} ${options.standsIn}`;
+    return getOrInsert(this.#describeBatches, key, create).add(position);
   }
 
   page(windows: readonly StreamWindow[], page: PageRequest): Promise<Page> {
@@ -238,12 +244,12 @@ export class Snapshot implements RemoteReader {
 
   describeAll(
     positions: readonly number[],
-    { omitsDigests = false } = {},
+    { omitsDigests = false, standsIn = false }: DescribeOptions = {},
   ): Promise<StreamDescription[]> {
     return this.#exchange(async () => {
       const streams = new Map<number, StreamDescription>();
       const distinct = Array.from(new Set(positions), (stream) => ({ stream, ...WHOLE_RANGE }));
-      this.#send({ describe: true, omitsDigests, standsIn: this.standsIn }, distinct);
+      this.#send({ describe: true, omitsDigests, standsIn }, distinct);
       await this.#receive(this.#maxMissed, (response) => this.#addStreams(response, streams));
       if (positions.some((position) => !streams.has(position)))
         throw new Corrupt("the ingester has not described every stream");

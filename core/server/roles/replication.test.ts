@@ -472,3 +472,42 @@ test("a replica that waits for a quorum in vain still flushes within its timeout
   await pods.replaceAll();
   await pods.assertFinds("forward");
 });
+
+test("another replica indexes and answers for the many streams of an owner that missed pushes", async () => {
+  const pods = await new Pods({ "storage_config.index_segments": true }).start();
+  const pickStream = (line: number) => line % 600;
+  await pods.push(1200, pickStream);
+  pods.cluster.kill(pods.members[1]!);
+  await pods.push(600, pickStream);
+  await pods.wait(3000);
+  await pods.start([pods.members[1]!]);
+  await pods.push(600, pickStream);
+  const ingesters = pods.members.map(({ running }) => running!.server.ingester!.ingester);
+  await pods.run(Promise.all(ingesters.map((ingester) => ingester.seal())));
+  await pods.wait(20_000);
+  for (const kind of ["metric", "forward", "backward"] as const) {
+    await pods.assertFinds(kind);
+    await pods.wait(10_000);
+  }
+  const indexed = [ingesters[0]!, ingesters[2]!]
+    .flatMap(({ lines }) => [...lines.chunks.values()])
+    .filter(({ firstIndexedPart, firstPart }) => firstIndexedPart <= firstPart);
+  assert.equal(new Set(indexed.map(({ stream }) => stream.labelText)).size, 600);
+});
+
+test("a tenant is still large after a restart of its replicas", async () => {
+  configureFastPaths("smallTenants.maxBytes=20000");
+  const pods = await new Pods().start();
+  await pods.push(3000, (line) => line % 300);
+  for (const member of pods.members) pods.cluster.kill(member);
+  await pods.start();
+  for (const { running } of pods.members) {
+    const { ingester } = running!.server.ingester!;
+    const streams = [...ingester.find(SINGLE_TENANT)!.streams()];
+    ingester.ownership!.refresh();
+    const owned = streams.filter(
+      (stream) => !ingester.ownership!.locate(SINGLE_TENANT, stream).rank,
+    );
+    assert.ok(owned.length > 0 && owned.length < 300, `${owned.length} streams`);
+  }
+});

@@ -26,7 +26,6 @@ import { hashLabels } from "../../../lib/labels/stream-interner.ts";
 import { checkPassSize } from "../../../lib/labels/stream-pass.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
-import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
 import { SUMMARY_BYTES } from "../../../model/digests.ts";
 import { BadRequest, MemoryExhausted, TooManyStreams, Unavailable } from "../../../model/errors.ts";
 import { FLUSHED_BYTES, NO_FLUSHED_CHUNKS } from "../../../model/flushed-chunks.ts";
@@ -164,7 +163,6 @@ class Snapshot {
   readonly #streams: (StreamSpans | undefined)[];
   #lines: SnapshotLines | undefined;
   #aggregations = 0;
-  #standsIn = false;
 
   constructor(copies: StreamCopies, scan: Scan, deps: SnapshotDeps) {
     this.#copies = copies;
@@ -245,10 +243,12 @@ class Snapshot {
   }
 
   async *respond(request: SnapshotRequest, windows: StreamWindow[]): AsyncGenerator<Response> {
-    const { work, page, maxBytes, describe, omitsDigests } = request;
-    this.#standsIn ||= request.standsIn;
+    const { work, page, maxBytes, describe, omitsDigests, standsIn } = request;
     if (describe) {
       const positions = windows.map(({ stream }) => stream);
+      const nowMs = this.#deps.clock.ticksMs();
+      for (const position of standsIn ? positions : [])
+        this.#copies.streams[position]!.answeredMs = nowMs;
       return yield* this.#describe(positions, { withDigests: !omitsDigests, last: {} });
     }
     if (page !== undefined) {
@@ -316,26 +316,11 @@ class Snapshot {
     };
   }
 
-  /**
-   * A replica that is asked for most of a stream in place of its owner should index it. One that only
-   * has the newest push first should not.
-   */
-  readonly #readSnapshot = ({ stream: position, minTime, maxTime }: StreamWindow): StreamSpans => {
-    const { clock } = this.#deps;
-    const { select } = this.#scan;
-    const stream = this.#copies.streams[position]!;
-    const listed = (this.#streams[position] ??= {
-      stream,
+  readonly #readSnapshot = ({ stream: position }: StreamWindow): StreamSpans =>
+    (this.#streams[position] ??= {
+      stream: this.#copies.streams[position]!,
       spans: this.#copies.getChunks(position).map(({ span }) => span),
     });
-    const { spans } = listed;
-    if (!this.#standsIn || this.#copies.summaries.rank(position) === 0 || spans.length === 0)
-      return listed;
-    const start = maxBigInt(select.from, spans[0]!.minTime);
-    const end = minBigInt(select.through, spans.at(-1)!.maxTime);
-    if (2n * (maxTime - minTime) >= end - start) stream.answeredMs = clock.ticksMs();
-    return listed;
-  };
 
   /** Returns the windows of the outlined streams in a bitmap. */
   #listOutlined(bitmap: Int32Array): StreamWindow[] {
