@@ -15,6 +15,7 @@ import { concatBytes } from "./concat.ts";
 
 const MAGIC = 0xfd2fb528;
 const MAGIC_SIZE = 4;
+const CHECKSUM_SIZE = 4;
 /** The upper 28 bits of the sixteen magic numbers of skippable frames. */
 const SKIPPABLE = 0x184d2a5;
 
