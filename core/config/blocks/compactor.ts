@@ -71,7 +71,7 @@ export const COMPACTOR: readonly KeyDefinition[] = [
     default: "false",
     flag: "compactor.retention-confirm",
     description:
-      "Confirms one reduction of retention, or the first retention in another program's bucket: that of the rules at the next start. It counts again only after a pass without it. An unconfirmed period is not applied, and the log reports what it would delete",
+      "Confirms the retention periods that are configured at the next start. A shorter period needs this, and so does a first period for a store that has lines. Until then it is not applied, and the log reports what it would delete. To confirm another change, run one pass without this setting first",
     lokitsOnly: true,
   }),
   setting("take_over_bucket", "bool", {
