@@ -34,7 +34,7 @@ test("a start on another store moves the rules there, where a new disk finds the
     assert.match((await serve(cwd, "--data-dir=data", "--store=bucket", explicit)).rules, /> 2/);
   }));
 
-test("migrate and backup carry the rules, and a start advises migrate only before it", () =>
+test("migrate and backup carry the rules, and migrate is advised only before it", () =>
   inFolder(async (cwd) => {
     const compact = async (...args: string[]) => {
       const { code, stdout, stderr } = await lokits(["compact", ...args], { cwd });
@@ -45,6 +45,11 @@ test("migrate and backup carry the rules, and a start advises migrate only befor
     const other = await startServer(["--data-dir=data", "--store=empty"], { cwd });
     await other.stop("SIGKILL");
     assert.match(other.log(), advice);
+    const check = async (...args: string[]) => {
+      const { stdout, stderr } = await lokits([...args, "--data-dir=data"], { cwd });
+      return stdout + stderr;
+    };
+    assert.match(await check("doctor", "--store=empty"), advice);
     writeRules(cwd);
 
     await compact("backup", "--store=data/chunks", "--to=copy");
@@ -58,6 +63,8 @@ test("migrate and backup carry the rules, and a start advises migrate only befor
     const moved = await serve(cwd, "--data-dir=data", "--store=bucket");
     assert.match(moved.rules, /alert: Errors/);
     assert.doesNotMatch(moved.log, advice);
+    assert.doesNotMatch(await check("doctor", "--store=bucket"), advice);
+    assert.doesNotMatch(await check("serve", "-verify-config", "--store=bucket"), advice);
   }));
 
 test("a file without rule storage does not start on a data directory that has rules", () =>

@@ -90,9 +90,13 @@ export interface AppSettings extends CheckedSettings {
   readonly storage: ConfiguredStore;
 }
 
-/** Loads settings from the arguments of `lokits serve`. Throws ConfigError. */
+/**
+ * Loads settings from the arguments of `lokits serve`. Throws ConfigError. A mere check of the
+ * configuration calls the store only with `readsStore`.
+ */
 export async function loadSettings(
   args: readonly string[],
+  { readsStore = false } = {},
 ): Promise<AppSettings | VerifyOnlySettings> {
   handleVersionAndHelp(args);
   const options: LoadOptions = {
@@ -143,7 +147,7 @@ export async function loadSettings(
     ...(loaded.healthUrl === undefined && loaded.readOnlyFolder === undefined
       ? await checkMemberPorts(loaded.config)
       : []),
-    ...(await unreadLocalChunkWarnings(loaded)),
+    ...(!verifyOnly || readsStore ? await unreadLocalChunkWarnings(loaded) : []),
   ];
   const settings = {
     ...checked,

@@ -17,8 +17,6 @@ import { openConfigured } from "../stores/store-config.ts";
 export async function unreadLocalChunkWarnings({
   config,
   isDefaultServer,
-  verify,
-  healthUrl,
 }: LoadedConfig): Promise<string[]> {
   if (!isDefaultServer) return [];
   const dataDir = config.text("common.path_prefix");
@@ -31,8 +29,6 @@ export async function unreadLocalChunkWarnings({
   if (!hasStoredLogs) return [];
   const command = `lokits compact migrate --data-dir ${dataDir} --to STORE`;
   const advice = `the logs in ${path} are not read, because another store is configured: ${command} copies them`;
-  // Only a real start may call the store.
-  if (verify || healthUrl !== undefined) return [advice];
   const name = `file://${resolve(path)}`;
   const source = await describeSource(new DiskObjectStore(path), { name, indexPrefix: "index/" });
   const { objects } = (await openConfigured(config, { maxAttempts: 2 })).stores[0]!;

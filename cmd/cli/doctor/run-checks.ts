@@ -35,7 +35,7 @@ export async function* runChecks(
   const release = lokiVersion === undefined ? undefined : parseLokiVersion(lokiVersion);
   let settings: CheckedSettings;
   try {
-    settings = await loadSettings(["-verify-config", ...serverArgs]);
+    settings = await loadSettings(["-verify-config", ...serverArgs], { readsStore: true });
   } catch (error) {
     if (error instanceof ConfigError && error.kind === "flag") throw new UsageError(error.message);
     yield {
