@@ -43,8 +43,8 @@ const BACKOFF_MS = 30_000;
 /** Without queries, a part is not indexed if open chunks have less than this fraction of its rows. */
 const MIN_OPEN_FRACTION = 1 / 4;
 const NEWEST_PARTS = 2;
-/** Looking for indexes to extend visits every chunk. */
-const EXTENSION_PERIOD_MS = 5000;
+/** Looking for indexes to extend visits every chunk, so it pauses this long for each. */
+const EXTENSION_PAUSE_MS_PER_CHUNK = 0.05;
 const LACKED_KEY_BYTES = 32;
 const MAX_CACHE_BYTES = 128 << 20;
 const CACHE_FRACTION = 1 / 2;
@@ -191,10 +191,10 @@ export class PartIndexer {
     if (nowMs < this.#nextExtensionMs || this.#queriedMs.size === 0) return undefined;
     const part = advanceExtension(
       this.#lines,
-      (chunk) =>
-        !chunk.indexed && this.#queriedMs.has(chunk.stream.tenant) && this.#deps.isWanted(chunk),
+      (chunk) => this.#queriedMs.has(chunk.stream.tenant) && this.#deps.isWanted(chunk),
     );
-    if (part === undefined) this.#nextExtensionMs = nowMs + EXTENSION_PERIOD_MS;
+    const pauseMs = EXTENSION_PAUSE_MS_PER_CHUNK * this.#lines.chunks.size;
+    if (part === undefined) this.#nextExtensionMs = nowMs + pauseMs;
     else part.isExtended = true;
     return part;
   }
