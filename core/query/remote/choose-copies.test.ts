@@ -165,3 +165,20 @@ test("an owner that has missed pushes of many streams is left out, also under pu
   assert.deepEqual(listRead(20), ["a,b,c", "a,b"]);
   assert.deepEqual(listRead(200, ["d"]), ["a,b,c", "a,b"]);
 });
+
+test("an owner is not left out because it lags by several pushes, or is that far ahead", () => {
+  for (const ownRows of [1, 9]) {
+    const listings = ["a", "b", "c"].map((id, rank) => {
+      const summaries = new CopySummaries(new ArrayBuffer(SUMMARY_BYTES * 500));
+      const rows = id === "a" ? ownRows : 5;
+      for (let token = 0; token < 500; token++)
+        summaries.set(token, { token, rank, rows, a: rows, b: 0, latest: { a: 0, b: rows } });
+      return { member: toMember(id), summaries };
+    });
+    const { others } = confirmCopies(listings, [], REPLICATION);
+    assert.deepEqual(
+      others.map(([first]) => first!.listing.member.id),
+      Array(500).fill("a"),
+    );
+  }
+});

@@ -86,7 +86,7 @@ function chooseAmongMany<Listing extends MemberSummaries>(
   replication: Replication,
 ): Copy<Listing>[][] {
   const groups = chooseCopies(listings, gaps, replication);
-  const compared = groups.filter(isCompared).flat();
+  const compared = groups.filter(hasLastingDifference).flat();
   const work = compared.length;
   if (work === 0 || work < FAST_PATHS.snapshots.thresholds.maxComparedCopies) return groups;
   const findHighest = (measure: (listing: Listing) => number) => {
@@ -104,7 +104,7 @@ function chooseAmongMany<Listing extends MemberSummaries>(
     if (!isMinority(unheard, replication)) continue;
     const others = listings.filter((listing) => listing !== omitted);
     const fewer = chooseCopies(others, unheard, replication);
-    if (2 * fewer.filter(isCompared).flat().length < work) return fewer;
+    if (2 * fewer.filter(hasLastingDifference).flat().length < work) return fewer;
   }
   return groups;
 }
@@ -112,6 +112,18 @@ function chooseAmongMany<Listing extends MemberSummaries>(
 /** A copy that is merely a push ahead needs no comparison. */
 export function isCompared(group: readonly Copy<unknown>[]): boolean {
   return group.some(({ isAhead }, index) => index > 0 && !isAhead);
+}
+
+/**
+ * Copies with different latest appends may differ only in their newest lines. Those are cheap to
+ * compare, whereas another replica would have to index the whole stream.
+ */
+function hasLastingDifference(group: readonly Copy<MemberSummaries>[]): boolean {
+  if (!isCompared(group)) return false;
+  const [first, ...others] = group.map(({ listing, position }) => listing.summaries[position]!);
+  const hasSameEnd = ({ latest }: CopySummary) =>
+    latest?.a === first!.latest?.a && latest?.b === first!.latest?.b;
+  return first!.rows < 0 || others.some((other) => other.rows < 0 || hasSameEnd(other));
 }
 
 function isOwned({ listing, position }: Copy<MemberSummaries>): boolean {
