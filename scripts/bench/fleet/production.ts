@@ -156,10 +156,12 @@ class ProductionRun {
     await this.#sendAdHocQueries();
     await this.#countLines("ledger ms");
     if (!this.#canKill) return;
-    await this.#killIngester("restart after a kill");
+    await this.#killUnderPushes();
     await this.#countLines("ledger after the kill, ms");
     this.#report("waiting for the work that the restart has left");
     this.rows["busy after that, s"] = (await this.#time(() => this.#waitUntilSettled())).ms / 1000;
+    const restarted = await this.#runDashboard((rounds) => rounds <= REFRESHES);
+    this.rows["refresh after the kill, ms"] = mean(restarted.roundsMs.slice(1));
     await this.#flushUnderDashboard();
     await this.#countLines("ledger after the flush, ms");
   }
@@ -172,14 +174,23 @@ class ProductionRun {
     return join(this.#folder, this.#plan.cluster ? "ingester-0" : "", "wal");
   }
 
+  /** A cluster takes pushes meanwhile, so the killed replica misses some. */
+  async #killUnderPushes(): Promise<void> {
+    let isDown = this.#plan.cluster !== undefined;
+    const restarted = this.#killIngester("restart after a kill").finally(() => {
+      isDown = false;
+    });
+    await Promise.all([restarted, this.#push(1, 1, () => isDown)]);
+  }
+
   async #killIngester(title: string): Promise<void> {
     this.#report("killing and restarting");
     const { restart, processes } = this.#server;
-    const restarted = await this.#time(() => restart!(processes.has("all") ? "all" : "ingester-0"));
+    const restarted = await this.#time(() => restart!(processes.has("all") ? "all" : "ingester-1"));
     this.rows[`${title}, s`] = restarted.ms / 1000;
   }
 
-  /** An ingester rebuilds its index in memory after it is ready. */
+  /** After a restart, ingesters restore digests and index the lines that queries have asked for. */
   #waitUntilSettled(): Promise<void> {
     return waitUntil("the servers are idle", async () => {
       const { ms, cpuMs } = await this.#time(() => Bun.sleep(SETTLE_MS));
