@@ -36,7 +36,7 @@ test("a smaller copy is read too if it may have a line that was acknowledged", (
   assert.equal(choose({ a: 5, b: 4, c: 3 }), "a,c");
 });
 
-test("a larger copy is always read, and replaces only an owner that acknowledged nothing alone", () => {
+test("a larger copy at rest is always read, and replaces only an owner that acknowledged nothing alone", () => {
   assert.equal(choose({ a: 4, b: 5, c: 5 }), "a,b!");
   assert.equal(choose({ a: 4, b: 5, c: 4 }), "a,b");
   assert.equal(choose({ a: 4, b: 5 }, ["c"]), "a,b");
@@ -52,8 +52,15 @@ test("a copy that differs by a push in flight is read only if that may have been
   assert.equal(chooseInFlight({ a: 4, b: 5, c: 5 }), "a,b+");
   assert.equal(chooseInFlight({ a: 4, b: 5 }, ["c"]), "a,b+");
   // Here b may have acknowledged a line together with a, which c then lacks.
-  assert.equal(chooseInFlight({ a: 4, b: 3, c: 9 }), "a,c");
-  assert.equal(chooseInFlight({ a: 4, b: 5, c: 2 }), "a,c");
+  assert.equal(chooseInFlight({ a: 4, b: 3, c: 9, d: 9 }), "a,c");
+  assert.equal(chooseInFlight({ a: 4, b: 5, c: 2 }), "a,b+");
+  // Several pushes may be in flight.
+  assert.equal(chooseInFlight({ a: 4, b: 3, c: 9 }), "a");
+  assert.equal(chooseInFlight({ a: 4, b: 4, c: 9 }), "a");
+  assert.equal(chooseInFlight({ a: 4, b: 5, c: 9 }), "a,b+");
+  assert.equal(chooseInFlight({ a: 4, b: 9, c: 9 }), "a,b!");
+  assert.equal(chooseInFlight({ a: 4, b: 9 }, ["c"]), "a,b");
+  assert.equal(chooseInFlight({ a: 4, b: 7, c: 9 }), "a,c");
 });
 
 test("copies without a digest are all read", () => {
@@ -162,7 +169,7 @@ test("an owner that has missed pushes of many streams is left out, also under pu
     return [...new Set(others.map((group) => group.map(print).join()))];
   };
   assert.deepEqual(listRead(200), ["b,c+", "b"]);
-  assert.deepEqual(listRead(20), ["a,b,c", "a,b"]);
+  assert.deepEqual(listRead(20), ["a,c", "a,b"]);
   assert.deepEqual(listRead(200, ["d"]), ["a,b,c", "a,b"]);
 });
 

@@ -222,8 +222,8 @@ class OwnerTable {
  * same rule, a first copy that no other member confirms yields to a larger one.
  *
  * The members list their copies at different moments, so many differ only by a push in flight. One
- * that is behind by that push adds nothing. One that is ahead by it is treated like a smaller copy,
- * because a push that too few members have was not acknowledged when the query began.
+ * that is behind by that push adds nothing. A larger one that has just got lines is treated like a
+ * smaller copy, because a push that too few members have was not acknowledged when the query began.
  */
 export function chooseCopies<Listing extends MemberSummaries>(
   listings: readonly Listing[],
@@ -248,24 +248,30 @@ export function chooseCopies<Listing extends MemberSummaries>(
     const first = group[0]!;
     const { rows } = first.summary;
     const ignored = [...gaps];
-    const chosen = group.filter((copy, index) => {
-      const { listing, summary, equalMembers = [] } = copy;
-      if (index === 0) return true;
+    const others = group.slice(1);
+    for (const copy of others) copy.isAhead = isOneAppendAhead(copy.summary, first.summary);
+    const isNeeded = ({ listing, summary, equalMembers = [] }: DistinctCopy<Listing>) => {
       if (isOneAppendAhead(first.summary, summary)) {
         (first.equalMembers ??= []).push(listing.member, ...equalMembers);
         return false;
       }
-      copy.isAhead = isOneAppendAhead(summary, first.summary);
-      if (summary.rows < 0 || (summary.rows > rows && !copy.isAhead)) return true;
+      if (summary.rows < 0 || (summary.rows > rows && !isReceiving(summary))) return true;
       if (!isMinority([...ignored, listing.member, ...equalMembers], replication)) return true;
       ignored.push(listing.member, ...equalMembers);
       return false;
-    });
+    };
+    // Only a minority can be ignored, and a copy that is one push ahead is the cheapest to read.
+    others.sort((a, b) => Number(a.isAhead) - Number(b.isAhead));
+    const chosen = [first, ...others.filter(isNeeded)];
     if (chosen.length !== 2 || chosen[1]!.isAhead) return chosen;
     if (first.equalMembers === undefined && chosen[1]!.summary.rows > rows)
       chosen[1]!.replacesFirst = isMinority([...ignored, first.listing.member], replication);
     return chosen;
   });
+}
+
+function isReceiving({ latest }: CopySummary): boolean {
+  return latest !== undefined && (latest.a | latest.b) !== 0;
 }
 
 function addCopy<Listing extends MemberSummaries>(
