@@ -2,20 +2,18 @@
  * Gives the present date to marks and receipts that a wrong clock has dated in the future. Their
  * chunks would otherwise stay until then, and no delete request would wait for them.
  */
-import type { Clock, Random } from "../../ports/clock.ts";
+import type { Clock } from "../../ports/clock.ts";
 import type { DeleteRequests, RewrittenRequest } from "../../ports/delete-requests.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
-import { createTimestampedKey, MARKS_PREFIX } from "./keys.ts";
+import { formatTimestampedKey, MARKS_PREFIX, parseKeyId } from "./keys.ts";
 import { listMarkKeys } from "./marks.ts";
 
-export async function redateMarks(
-  store: ObjectStore,
-  { clock, random }: { readonly clock: Clock; readonly random: Random },
-): Promise<void> {
+/** The new key keeps the ID of the old one, by which a sweep recognizes a move in progress. */
+export async function redateMarks(store: ObjectStore, clock: Clock): Promise<void> {
   for (const key of (await listMarkKeys(store, clock.nowMs())).notDue) {
     const bytes = await store.get(key);
     if (bytes === undefined) continue;
-    await store.put(createTimestampedKey(MARKS_PREFIX, clock.nowMs(), random), bytes);
+    await store.put(formatTimestampedKey(MARKS_PREFIX, clock.nowMs(), parseKeyId(key)), bytes);
     await store.delete(key);
   }
 }

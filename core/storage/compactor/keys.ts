@@ -54,8 +54,16 @@ const TIMESTAMPED_NAME = /^(\d{13})-[0-9a-f]{16}$/;
 
 /** Returns a unique key that sorts by time, such as `<folder>1795418191500-5f3a9c0e77d1b2c4`. */
 export function createTimestampedKey(folder: string, nowMs: number, random: Random): string {
-  const tail = random.bytes(8).toHex();
-  return `${folder}${Math.floor(nowMs).toString().padStart(13, "0")}-${tail}`;
+  return formatTimestampedKey(folder, nowMs, random.bytes(8).toHex());
+}
+
+export function formatTimestampedKey(folder: string, timeMs: number, id: string): string {
+  return `${folder}${Math.floor(timeMs).toString().padStart(13, "0")}-${id}`;
+}
+
+/** Returns the random part of a timestamped key. */
+export function parseKeyId(key: string): string {
+  return key.slice(key.lastIndexOf("-") + 1);
 }
 
 /** Returns undefined if the key is not a timestamped key in `folder`. */

@@ -433,7 +433,7 @@ export async function runSweep(options: PassOptions): Promise<SweepReport> {
 
 async function redateAllMarks(options: PassOptions): Promise<void> {
   for (const store of new Set(options.locations.map(({ objects }) => objects)))
-    await redateMarks(store, options);
+    await redateMarks(store, options.clock);
 }
 
 /**

@@ -14,7 +14,7 @@ import type { ChunkName } from "../chunk/keys.ts";
 import { Evidence, type EvidenceOptions, type Judgement, maySelect } from "./evidence.ts";
 import { type ObjectFailure, toChunkLocation } from "./index-lookup.ts";
 import { KeptIndexes } from "./kept-indexes.ts";
-import { MARKS_PREFIX, parseKeyTimestamp, RETENTION_POLICY_KEY } from "./keys.ts";
+import { MARKS_PREFIX, parseKeyId, parseKeyTimestamp, RETENTION_POLICY_KEY } from "./keys.ts";
 import { type MarkBatch, readMarkBatches } from "./mark-batches.ts";
 import {
   encodeMarks,
@@ -95,7 +95,11 @@ class Sweep {
   async run(): Promise<SweepReport> {
     const { objects, clock, delayMs, meter, logger } = this.#options;
     const { due, notDue } = await listMarkKeys(objects, clock.nowMs() - delayMs);
-    for await (const batch of readMarkBatches(due, this.#options))
+    // A compactor whose clock is behind copies a file to an earlier date and then deletes it. If
+    // the copy were dropped because of the more recent marks in the original, none would be left.
+    const notDueIds = new Set(notDue.map(parseKeyId));
+    const ready = due.filter((key) => !notDueIds.has(parseKeyId(key)));
+    for await (const batch of readMarkBatches(ready, this.#options))
       await this.#settle(batch, notDue);
     for await (const { marks } of readMarkBatches(notDue, this.#options))
       await this.#undoExpiry(marks);

@@ -149,6 +149,23 @@ test("a clock that is far ahead keeps the mark of a chunk that another compactor
   assert.equal((await runSweep(options())).left, 0);
 });
 
+test("a mark survives if one compactor dates it back while another sweeps", async () => {
+  const { env, clock, options } = await setUp();
+  const delayed = { sweepSettings: { delayMs: HOUR_MS, workers: 1 } };
+  const { name } = (await env.indexedChunks())[0]!;
+  const marker = new Marker({ store: env.objects, clock, random: options().random });
+  await marker.mark([{ ...name, reason: REPLACED }]);
+  const objects = overrideStore(env.objects, {
+    delete: async (key) => {
+      await runSweep(options({}, { ...delayed, clock: env.clock }));
+      await env.objects.delete(key);
+    },
+  });
+  clock.skewMs = -2 * HOUR_MS;
+  const locations = [{ ...options().locations[0]!, objects }];
+  assert.equal((await runSweep(options({}, { ...delayed, locations }))).left, 1);
+});
+
 test("marks and receipts from the future are settled one delay after the correction", async () => {
   const { env, clock, keepDays, pass, requestDelete } = await setUp();
   const delayed = { sweepSettings: { delayMs: HOUR_MS, workers: 1 } };
