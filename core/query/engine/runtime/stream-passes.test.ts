@@ -171,9 +171,10 @@ test("a repeated query starts with its earlier passes, and another range does no
   );
   const { mock } = t.mock.method(source, "streams");
   const listPasses = async (query: string, options = {}) => {
-    mock.resetCalls();
+    // After `resetCalls`, Deno 2.9 records no further calls.
+    const before = mock.callCount();
     const result = await run(query, options);
-    return { result, passes: mock.calls.map((call) => call.arguments[0].pass!) };
+    return { result, passes: mock.calls.slice(before).map((call) => call.arguments[0].pass!) };
   };
   for (const query of ['sum(count_over_time({app="x"} [20s]))', '{app="x"} |= "u3"']) {
     const first = await listPasses(query);
