@@ -232,6 +232,23 @@ for (const folder of ["index/", "index/index_19658/", "index/index_19658/t/"]) {
   });
 }
 
+test("a delete request removes a segment that was not listed when it was applied", async () => {
+  const { env, objects, options, runUnderLease, requestDelete } = await setUp();
+  const writer = env.openBucket("writer", { startBuild: () => startInlineBuild(options.codecs) });
+  const lines = [{ timeMs: DAY_0, line: "another secret" }];
+  await env.storeChunks([{ tenant: "t", labels: { app: "a" }, lines }], writer);
+  assert.equal((await listKeys(objects, SEGMENTS_PREFIX)).length, 1);
+  await requestDelete();
+  await env.clock.advance(2 * DAY_MS);
+  objects.omits = ({ key }) => key.startsWith(SEGMENTS_PREFIX);
+  await runUnderLease();
+  objects.omits = () => false;
+  await env.clock.advance(HOUR_MS);
+  await runUnderLease(runSweep);
+  assert.equal((await env.requests.list())[0]!.status, "processed");
+  assert.deepEqual(await listKeys(objects, SEGMENTS_PREFIX), []);
+});
+
 test("the record of a completed chunk merge survives one listing that omits its table", async () => {
   const { objects, options, runUnderLease } = await setUp();
   await runUnderLease();

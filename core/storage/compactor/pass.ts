@@ -33,7 +33,7 @@ import {
   type FinishedRequest,
   type FlushBarrier,
 } from "./delete-run.ts";
-import type { TableFailure } from "./failure.ts";
+import { affects, type TableFailure } from "./failure.ts";
 import { findMissedIndex } from "./foreign-index.ts";
 import { redateMarks, redateReceipts } from "./future-dates.ts";
 import type { IndexDeps } from "./index-io.ts";
@@ -448,7 +448,7 @@ async function completeDeletes(
 ): Promise<void> {
   const requests = options.deletes?.requests;
   if (requests === undefined) return;
-  const complete: RewrittenRequest[] = [];
+  const swept: RewrittenRequest[] = [];
   const byRun = Map.groupBy(rewritten, ({ receipt }) => receipt.processedMs);
   for (const [endMs, run] of byRun) {
     const waiting: RewrittenRequest[] = [];
@@ -460,15 +460,19 @@ async function completeDeletes(
           objects,
         })),
       );
-    const swept = run.filter((request) => !waiting.includes(request));
-    const toRange = ({ startMs, endMs }: RewrittenRequest) => ({
-      fromMs: startMs,
-      throughMs: endMs,
-    });
-    const unread = await findTablesHoldingBack(swept.map(toRange), options);
-    for (const request of swept)
-      if (!unread.some(({ range }) => overlaps(range!, toRange(request)))) complete.push(request);
+    swept.push(...run.filter((request) => !waiting.includes(request)));
   }
+  if (swept.length === 0) return;
+  const toRange = ({ tenant, startMs, endMs }: RewrittenRequest) => ({
+    tenant,
+    fromMs: startMs,
+    throughMs: endMs,
+  });
+  // The purge of the delete run misses a segment that the store did not list yet.
+  const purge = await purgeSegments(options, new Set(swept.map(({ tenant }) => tenant)));
+  const unread = await findTablesHoldingBack(swept.map(toRange), options);
+  const failures = [...purge.failures, ...unread];
+  const complete = swept.filter((request) => !failures.some((at) => affects(at, toRange(request))));
   if (complete.length === 0) return;
   for (const request of withoutPendingRepetitions(complete, await requests.list())) {
     const receipt = { ...request.receipt, processedMs: options.clock.nowMs() };
