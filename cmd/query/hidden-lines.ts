@@ -21,23 +21,27 @@ export interface HiddenLines {
   readonly isUnlikely?: boolean | undefined;
 }
 
+/** If `skipsUnlikely` is set, the unlikely readings are tried only on `sample`. */
 export async function findHiddenLines(
   userQuery: UserQuery,
   source: QuerySource,
-  options: { skipsUnlikely?: boolean } = {},
+  {
+    skipsUnlikely = false,
+    sample,
+  }: { skipsUnlikely?: boolean; sample?: QuerySource | undefined } = {},
 ): Promise<HiddenLines | undefined> {
-  const hasLines = async (selector: string) => {
-    const context = { selector, window: userQuery, userQuery, source };
+  const hasLines = async (selector: string, from = source) => {
+    const context = { selector, window: userQuery, userQuery, source: from };
     return (await fetchNewestLines(context, userQuery, 1)).length > 0;
   };
   const { search } = userQuery;
   if (search === undefined) return await findEscapedText(userQuery.text, hasLines);
   const translate = source.kind === "files" ? translateForFiles : compileSearch;
-  const reading = await findWiderReading(
-    search.words,
-    async (words) => hasLines(translate({ ...search, words })),
-    options,
-  );
+  const findsLinesIn = (from: QuerySource) => async (words: string) =>
+    hasLines(translate({ ...search, words }), from);
+  let reading = await findWiderReading(search.words, findsLinesIn(source), { skipsUnlikely });
+  if (skipsUnlikely && sample)
+    reading ??= await findWiderReading(search.words, findsLinesIn(sample));
   return reading && { message: describeReading(reading), isUnlikely: reading.isUnlikely };
 }
 

@@ -20,11 +20,14 @@ export async function reportHiddenLines(
     isCostly,
     mayBeEscaped,
     source,
+    sample,
   }: {
     found: number;
     isCostly: boolean;
     mayBeEscaped: boolean;
     source: QuerySource;
+    /** A part of the source that is cheap to scan. */
+    sample?: QuerySource | undefined;
   },
 ): Promise<void> {
   const decidesGate = found === 0 && flags.isEnabled("fail-on-match");
@@ -35,6 +38,7 @@ export async function reportHiddenLines(
     source.kind !== "files" && { signal: AbortSignal.timeout(HINT_TIMEOUT_MS) };
   const hidden = await findHiddenLines({ ...userQuery, ...timeout }, source, {
     skipsUnlikely: isCostly && found > 0,
+    sample,
   }).catch(({ message, status }: Error & { status?: number }) => {
     if (!decidesGate) return undefined;
     const reason = `cannot tell whether another spelling would match: ${message}`;

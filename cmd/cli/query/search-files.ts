@@ -26,7 +26,7 @@ import {
   hasNoTimes,
 } from "../../query/files/timestamp-notes.ts";
 import { getLooksLikeRegexWarning, getSearchHighlights } from "../../query/grep-to-logql.ts";
-import type { UserQuery } from "../../query/user-query.ts";
+import type { QuerySource, UserQuery } from "../../query/user-query.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { reportOmissions } from "../../terminal/omissions.ts";
 import { isStdoutTerminal } from "../../terminal/output.ts";
@@ -137,6 +137,15 @@ export async function searchFiles(
     isPlainText && userQuery.explain !== undefined && (await anyMayHaveColours(files));
   const adaptedQuery = adapt(files, { mayHaveColours: explainsColours });
 
+  const openFollowUp = (getFiles: () => Promise<InputFiles>): QuerySource => ({
+    kind: "files",
+    // Most searches have no other reading, and a count of them need not load the engine.
+    runQuery: async (query) =>
+      (await import("../../query/files/follow-up.ts"))
+        .createFollowUpSource(await getFiles(), zone)
+        .runQuery(query),
+  });
+
   /** Prints warnings about timestamps and suspicious empty results, then computes the exit code. */
   const finish = async (found: number, { isComplete = true } = {}): Promise<number> => {
     const outputUsesTimes = files.inputs.length > 1 || MODES_WITH_TIMESTAMPS.includes(mode);
@@ -151,14 +160,9 @@ export async function searchFiles(
       mayBeEscaped:
         isOftenEscaped ||
         (isSometimesEscaped && files.inputs.some(({ wrapping }) => wrapping.hasEscapedPunctuation)),
-      source: {
-        kind: "files",
-        // Most searches have no other reading, and a count of them need not load the engine.
-        runQuery: async (query) =>
-          (await import("../../query/files/follow-up.ts"))
-            .createFollowUpSource(files, zone)
-            .runQuery(query),
-      },
+      source: openFollowUp(async () => files),
+      // A count from the raw bytes keeps no last lines.
+      sample: counts === undefined ? openFollowUp(() => keepLastLines(files)) : undefined,
     });
     if (found === 0 && flags.isEnabled("fail-on-match")) {
       const uncheckedReason = findUncheckedReason(adaptedQuery, files, flags);
@@ -242,6 +246,12 @@ const FLAGS_NEEDING_FULL_QUERY = [
 ];
 
 const CHEAP_SCAN_BYTES = 8 << 20;
+
+/** Leaves out the files that were not read to their end. */
+async function keepLastLines(files: InputFiles): Promise<InputFiles> {
+  const tails = await Promise.all(files.inputs.map((input) => input.tail()));
+  return { ...files, inputs: tails.filter((tail) => tail !== undefined) };
+}
 
 /** Output modes that print times. */
 const MODES_WITH_TIMESTAMPS = ["default", "jsonl", "pretty", "csv"];

@@ -33,6 +33,18 @@ test("--search works on a file, a pipe and a bucket, where plain text stays lite
     assert.equal(logql.stdout, '{app="a"} |= "X"\n');
   }));
 
+test("a search says that it left out numbers with a comma, also in a large export", () =>
+  inFolder(async (cwd) => {
+    const row = (amount: string) => `2024-05-14 09:30:07,${"paid ".repeat(200)},${amount}\n`;
+    for (const smallAmounts of [0, 10_000]) {
+      const rows = row("5").repeat(smallAmounts) + row("150") + row('"1,234.5"');
+      writeFileSync(join(cwd, "a.csv"), `time,message,amount\n${rows}`);
+      const { stdout, stderr } = await lokits(["query", "-s", "amount>100", "a.csv"], { cwd });
+      assert.equal(stdout, row("150"));
+      assert.match(stderr, /a number cannot have a comma.*amount=~/);
+    }
+  }));
+
 test("query and tail take a search for the default server without a flag", () =>
   inFolder(async (cwd) => {
     const server = await startServer([], { cwd });

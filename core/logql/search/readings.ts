@@ -45,7 +45,12 @@ export function describeReading({ reason, words }: Reading): string {
 /** Lists what else a valid search may have been meant as, the most likely first. */
 function listReadings(words: string): Reading[] {
   const search = parseSearch(words);
-  const readings = [asOtherSyntax(words), asSqlPrecedence(search), asLiteralText(words, search)];
+  const readings = [
+    asOtherSyntax(words),
+    asSqlPrecedence(search),
+    asNumbersWithCommas(search),
+    asLiteralText(words, search),
+  ];
   return readings.filter((reading) => reading !== undefined);
 }
 
@@ -54,6 +59,21 @@ export function getPrecedenceWarning(words: string): string | undefined {
   const search = parseSearch(words);
   const reading = asSqlPrecedence(search);
   return reading && `${reading.reason}, so the search means ${printSearch(search)}`;
+}
+
+/** Spreadsheets write `2,5` or `1,234.5`. A comparison drops such a value, because it is no number. */
+function asNumbersWithCommas(search: Search): Reading | undefined {
+  const rewrite = (part: Search): Search => {
+    if ("operands" in part) return { ...part, operands: part.operands.map(rewrite) };
+    const comparesNumber =
+      part.kind === "comparison" &&
+      /^[<>]/.test(part.operator) &&
+      !Number.isNaN(Number(part.value));
+    return comparesNumber ? { ...part, typed: `${part.name}=~"-?[0-9.]+,[0-9.,]+"` } : part;
+  };
+  const words = printSearch(rewrite(search));
+  if (words === printSearch(search)) return undefined;
+  return { words, reason: "a number cannot have a comma, as in 2,5 or 1,234.5", isUnlikely: true };
 }
 
 function asLiteralText(words: string, search: Search): Reading | undefined {

@@ -424,6 +424,7 @@ test("another reading of a search is offered only if it finds more lines", async
     "exit code -1",
     'no "t" here',
     `{"msg":"I can't open (a.txt)"}`,
+    "paid=1,234.5",
   ];
   const querier = await createQuerierWith(lines.map((line) => ({ line })));
   const hasLines = async (words: string) =>
@@ -449,6 +450,9 @@ test("another reading of a search is offered only if it finds more lines", async
     "connection not found": undefined,
     "lease or timeout": undefined,
     "code -2": undefined,
+    "paid>100": 'paid=~"-?[0-9.]+,[0-9.,]+"',
+    "paid>100 refused": undefined,
+    "-paid>100": undefined,
   }))
     assert.equal((await findWiderReading(typed, hasLines))?.words, expected, typed);
   assert.match(getPrecedenceWarning("a AND b OR c")!, /means a \(b OR c\)$/);
