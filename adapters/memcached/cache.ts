@@ -5,7 +5,6 @@
 
 import { createHash } from "node:crypto";
 import { fnv1 } from "../../core/lib/bytes/fnv1.ts";
-import { getOrInsert } from "../../core/model/maps.ts";
 import type { Cache } from "../../core/ports/cache.ts";
 import { ServerConnection, type ServerOptions } from "./server-connection.ts";
 
@@ -33,7 +32,7 @@ export class MemcachedCache implements Cache {
     for (const encodedKey of encodedKeys) {
       const server = this.#pickServer(encodedKey);
       if (server === undefined) continue;
-      getOrInsert(byServer, server, () => new Set()).add(encodedKey);
+      byServer.getOrInsertComputed(server, () => new Set()).add(encodedKey);
     }
     const { maxKeysPerRequest } = this.#options;
     const requests = [...byServer].flatMap(([server, serverKeys]) => {
@@ -67,7 +66,7 @@ export class MemcachedCache implements Cache {
     }
     if (best === undefined) return undefined;
     const { address } = best;
-    return getOrInsert(this.#servers, address, () => {
+    return this.#servers.getOrInsertComputed(address, () => {
       const portSeparator = address.lastIndexOf(":");
       const host = address.slice(0, portSeparator).replaceAll(/[[\]]/g, "");
       const port = Number(address.slice(portSeparator + 1));

@@ -4,7 +4,6 @@
  */
 
 import type { Limits, LimitsProvider } from "../../core/model/limits.ts";
-import { getOrInsert } from "../../core/model/maps.ts";
 import type { Schema } from "../../core/model/schema.ts";
 import type { Tenant } from "../../core/model/tenant.ts";
 
@@ -44,7 +43,7 @@ export class EdgeLimits implements LimitsProvider {
 
   forTenant(tenant: Tenant): Limits {
     const configured = this.#limits.forTenant(tenant);
-    return getOrInsert(this.#cache, configured, () => ({
+    return this.#cache.getOrInsertComputed(configured, () => ({
       ...configured,
       allowStructuredMetadata: configured.allowStructuredMetadata && this.#storesMetadata,
       // For both limits, a configured 0 means unlimited.

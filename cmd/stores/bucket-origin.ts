@@ -8,7 +8,6 @@ import type { DetectedPeriod } from "../../core/config/default-server.ts";
 import { decodeVersionedJson, encodeVersionedJson } from "../../core/lib/bytes/versioned-json.ts";
 import { VolatileObjectStore } from "../../core/lib/in-memory/object-store.ts";
 import { Corrupt } from "../../core/model/errors.ts";
-import { getOrInsert } from "../../core/model/maps.ts";
 import type { CallOptions, ObjectStore } from "../../core/ports/object-store.ts";
 import type { IndexLocation } from "../../core/storage/compactor/compact-table.ts";
 import {
@@ -160,7 +159,7 @@ export async function protectForDryRun(options: PassOptions): Promise<PassOption
       put: (key, bytes) => draft.put(key, bytes),
     });
   };
-  const view = (store: ObjectStore) => getOrInsert(views, store, () => createView(store));
+  const view = (store: ObjectStore) => views.getOrInsertComputed(store, () => createView(store));
   const locations = options.locations.map((location) => ({
     ...location,
     store: view(location.store),

@@ -8,7 +8,6 @@ import { LocalWalDisk } from "../../adapters/disk/log-disk.ts";
 import { describeWal } from "../../adapters/disk/wal-snapshot.ts";
 import type { Config } from "../../core/config/config.ts";
 import { VolatileObjectStore } from "../../core/lib/in-memory/object-store.ts";
-import { getOrInsert } from "../../core/model/maps.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
 import { sharesRings } from "../../core/server/settings/ring-settings.ts";
 import { isObjectRefused } from "../../core/storage/objstore/failure.ts";
@@ -52,7 +51,7 @@ export async function openServerLogs(options: OpenBucketOptions): Promise<Server
   const state = server && (await describeWal(server.walDir));
   const extras = new Map<ObjectStore, ObjectStore>();
   const getExtra = ({ objects }: PeriodStore) =>
-    getOrInsert(extras, objects, () => new VolatileObjectStore(() => runtime.clock.nowMs()));
+    extras.getOrInsertComputed(objects, () => new VolatileObjectStore(() => runtime.clock.nowMs()));
   let damage: Damage[] = [];
   if (server !== undefined) {
     const first = createCommandBucket(opened.stores[0]!, opened.schema, options);
@@ -70,7 +69,7 @@ export async function openServerLogs(options: OpenBucketOptions): Promise<Server
   const overlays = new Map<ObjectStore, ObjectStore>();
   const stores = opened.stores.map((store) => {
     const wrap = (objects: ObjectStore) =>
-      getOrInsert(overlays, objects, () => overlayStore(objects, getExtra(store)));
+      overlays.getOrInsertComputed(objects, () => overlayStore(objects, getExtra(store)));
     const { objects, indexObjects } = store;
     return {
       ...store,

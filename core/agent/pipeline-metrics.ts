@@ -4,7 +4,6 @@
  */
 
 import { escapeLabelValue } from "../lib/text/escape-label-value.ts";
-import { getOrInsert } from "../model/maps.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import { printFamilies } from "../server/telemetry/exposition.ts";
@@ -127,7 +126,7 @@ export class PipelineMetrics {
 const FORMATTED_LABELS = new WeakMap<LabelSet, string>();
 
 function formatLabels(set: LabelSet): string {
-  return getOrInsert(FORMATTED_LABELS, set, () => {
+  return FORMATTED_LABELS.getOrInsertComputed(set, () => {
     const pairs = set.labels
       .filter(([name, value]) => !name.startsWith("__") && value !== "")
       .map(([name, value]) => `${name}="${escapeLabelValue(value)}"`);

@@ -7,7 +7,7 @@
  * Older times are only summarized, also across a restart. A line that may repeat one of them moves
  * further than any of them did.
  */
-import { evictOldest, getOrInsert } from "../model/maps.ts";
+import { evictOldest } from "../model/maps.ts";
 import type { Entry } from "./entry.ts";
 import { type Position, parseRotatedSource, type UsedTimes } from "./positions.ts";
 
@@ -36,7 +36,7 @@ export class RepeatedLines {
     const { time, labels, line, origin } = entry;
     const name = origin && getLogName(origin.reader.source);
     const saved = name === undefined ? undefined : this.#saved.get(name);
-    const stream = getOrInsert(this.#streams, labels.text, () => new StreamTimes());
+    const stream = this.#streams.getOrInsertComputed(labels.text, () => new StreamTimes());
     evictOldest(this.#streams, MAX_STREAMS);
     entry.time = stream.assign(skipUsed(saved, time), line);
     if (name === undefined) return;

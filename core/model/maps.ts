@@ -1,14 +1,4 @@
-/** Helpers for building Maps. */
-/** Returns the value of a key, first inserting the result of `create` if it is missing. */
-export function getOrInsert<K, V>(
-  map: { get(key: K): NoInfer<V> | undefined; set(key: K, value: V): unknown },
-  key: K,
-  create: () => NoInfer<V>,
-): V {
-  let value = map.get(key);
-  if (value === undefined) map.set(key, (value = create()));
-  return value;
-}
+/** Helpers for Maps and functions that serve as caches. */
 
 /**
  * A full Map evicts this fraction of its capacity at once. Finding the oldest key steps over all

@@ -4,7 +4,6 @@
  */
 
 import { unlessAborted } from "../lib/concurrency/unless-aborted.ts";
-import { getOrInsert } from "../model/maps.ts";
 import {
   type CallOptions,
   PEER_CLOSED,
@@ -61,7 +60,7 @@ export class SimRpc {
    * code of a killed process runs on until its next timer, and would never end a call that it began.
    */
   dialer(from: string): RpcDialer {
-    const peers = getOrInsert(this.#peers, from, () => []);
+    const peers = this.#peers.getOrInsertComputed(from, () => []);
     const connect = (to: string) => {
       const peer = new SimPeer(from, to, this);
       if (this.#peers.get(from) === peers) peers.push(peer);

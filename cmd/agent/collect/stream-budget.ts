@@ -5,7 +5,6 @@
 import type { Entry } from "../../../core/agent/entry.ts";
 import { LabelSet } from "../../../core/agent/label-set.ts";
 import type { Limits } from "../../../core/model/limits.ts";
-import { getOrInsert } from "../../../core/model/maps.ts";
 
 /**
  * The share of the streams that the other kinds leave. It is below a half because the ingester may
@@ -50,7 +49,7 @@ export class StreamBudget {
     const { labels } = entry;
     if (labels === this.#lastLabels || this.#maxStreams === Infinity) return;
     const job = labels.get("job") ?? "";
-    const { seenAtMs, overflow } = getOrInsert(this.#jobs, job, () => ({
+    const { seenAtMs, overflow } = this.#jobs.getOrInsertComputed(job, () => ({
       seenAtMs: new Map(),
       overflow: LabelSet.from(Object.entries({ job, overflow: "true" })),
     }));

@@ -1,7 +1,6 @@
 /** `lokits compare`: sends the queries of dashboards, rules and query logs to two servers. */
 
 import { defineCommand } from "citty";
-import { getOrInsert } from "../../../core/model/maps.ts";
 import { nsToMs } from "../../../core/model/time.ts";
 import { Client } from "../../client/client.ts";
 import { CLIENT_ARGS, GLOBAL_ARGS, parseClientOptions } from "../../client/client-flags.ts";
@@ -248,7 +247,7 @@ function parseOverrides(flags: Flags): Map<string, string[]> {
   for (const text of flags.list("var")) {
     const [, name, value] = /^(\w+)=(.*)$/s.exec(text) ?? [];
     if (name === undefined) throw new UsageError(`--var is "${text}", want NAME=VALUE`);
-    getOrInsert(overrides, name, () => []).push(value!);
+    overrides.getOrInsertComputed(name, () => []).push(value!);
   }
   return overrides;
 }

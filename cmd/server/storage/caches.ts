@@ -2,7 +2,6 @@ import { MemcachedCache } from "../../../adapters/memcached/cache.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { MemoryCache } from "../../../core/lib/cache/cache.ts";
 import { EmbeddedCache } from "../../../core/lib/cache/embedded-cache.ts";
-import { getOrInsert } from "../../../core/model/maps.ts";
 import type { Cache } from "../../../core/ports/cache.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
@@ -41,7 +40,7 @@ const memoryCaches = new WeakMap<Config, MemoryCache>();
 
 /** Returns the server's in-process cache. There is one instance per configuration. */
 export function getMemoryCache(config: Config): MemoryCache {
-  return getOrInsert(memoryCaches, config, () => {
+  return memoryCaches.getOrInsertComputed(config, () => {
     const budget = config.bytes("storage_config.memory_cache_bytes") || defaultBudget(config);
     return new MemoryCache(budget);
   });

@@ -2,7 +2,6 @@
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import { labelsKey } from "../../lib/labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { LabelCost } from "../../ports/analysis.ts";
 
 /** Only the labels with the most values are examined, as each costs a pass over the streams. */
@@ -21,12 +20,12 @@ export async function rankLabels(streams: readonly Labels[], pacer: Pacer): Prom
   for (const [index, labels] of streams.entries()) {
     if (index % 1024 === 0) await pacer.step();
     for (const [name, value] of labels) {
-      const usage = getOrInsert(usages, name, () => ({
+      const usage = usages.getOrInsertComputed(name, () => ({
         name,
         firstStreams: new Map(),
         partition: 1,
       }));
-      const first = getOrInsert(usage.firstStreams, value, () => index);
+      const first = usage.firstStreams.getOrInsertComputed(value, () => index);
       usage.partition = Math.imul(Math.imul(usage.partition, 31) + index, 0x01000193) + first;
     }
   }

@@ -8,7 +8,6 @@ import { lowerBound } from "../../lib/bytes/lower-bound.ts";
 import { Random } from "../../lib/bytes/random.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { BlockPicker } from "../sampling/block-picker.ts";
 import type { Interval, LineSet } from "../sampling/line-set.ts";
@@ -35,7 +34,7 @@ function toLineSet(lines: readonly GeneratedLine[], isThinned = false): LineSet 
     lines.slice(...[startMs, endMs].map((ms) => lowerBound(timesMs, ms, 0, lines.length)));
   const texts = new Map<string, Uint8Array>();
   const toSampled = ({ second, fields }: GeneratedLine, clusterSize: number) => {
-    const prefix = getOrInsert(texts, fields["app"]!, () => utf8(`${fields["app"]} event`));
+    const prefix = texts.getOrInsertComputed(fields["app"]!, () => utf8(`${fields["app"]} event`));
     return {
       timeMs: 1000 * second,
       prefix,

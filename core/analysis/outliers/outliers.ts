@@ -7,7 +7,6 @@
  */
 
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { FieldValue, Outliers, PatternOutlier, SideCounts } from "../../ports/analysis.ts";
 import { createRegexBuilder, type EventGroup, groupEvents } from "../patterns/group-events.ts";
 import type { SampledLine } from "../sampling/line-set.ts";
@@ -155,13 +154,13 @@ async function groupByField(
     for (const field of line.fields) {
       const name = field[0];
       const value = field[1];
-      const linesByValue = getOrInsert(linesByField, name, createMap<ComparedLine[]>);
+      const linesByValue = linesByField.getOrInsertComputed(name, createMap<ComparedLine[]>);
       const lines = linesByValue.get(value);
       if (lines !== undefined) {
         lines.push(line);
         continue;
       }
-      const firstLines = getOrInsert(firstLinesByField, name, createMap<ComparedLine>);
+      const firstLines = firstLinesByField.getOrInsertComputed(name, createMap<ComparedLine>);
       const first = firstLines.get(value);
       if (first === undefined) firstLines.set(value, line);
       else linesByValue.set(value, [first, line]);

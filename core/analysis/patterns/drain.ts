@@ -11,7 +11,6 @@
  * A fallback branch takes lines without such a word, and new words once a node is full.
  */
 
-import { getOrInsert } from "../../model/maps.ts";
 import { BucketCounts } from "./bucket-counts.ts";
 import { Cluster, type LineBounds } from "./cluster.ts";
 import type { Tokens } from "./tokens.ts";
@@ -84,10 +83,14 @@ export class Drain {
   }
 
   #findLeaf(tokens: Tokens): Cluster[] {
-    const leaves = getOrInsert(this.#shapes, tokens.shape, () => new Map());
+    // The web UI loads this file, and its browsers may lack `getOrInsertComputed`.
+    let leaves = this.#shapes.get(tokens.shape);
+    if (leaves === undefined) this.#shapes.set(tokens.shape, (leaves = new Map()));
     const word = hashFirstWord(tokens);
     const key = leaves.size < MAX_CHILDREN || leaves.has(word) ? word : FALLBACK_KEY;
-    return getOrInsert(leaves, key, () => []);
+    let leaf = leaves.get(key);
+    if (leaf === undefined) leaves.set(key, (leaf = []));
+    return leaf;
   }
 }
 

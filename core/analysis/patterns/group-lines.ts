@@ -1,6 +1,5 @@
 /** Groups a sample of lines by pattern. Lines of any length get one. */
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { Cluster } from "./cluster.ts";
 import { Drain } from "./drain.ts";
 import { Tokens } from "./tokens.ts";
@@ -27,9 +26,11 @@ export async function groupByPattern<Line extends LinePrefix>(
     if (index % 256 === 0) await pacer.step();
     const { prefix } = line;
     tokens.read(prefix, 0, prefix.length);
-    const drain = getOrInsert(drains, tokens.level, () => new Drain({ maxBuckets: 1 }));
+    if (!drains.has(tokens.level)) drains.set(tokens.level, new Drain({ maxBuckets: 1 }));
+    const drain = drains.get(tokens.level)!;
     const { cluster } = drain.add(tokens, prefix, { start: 0, end: prefix.length });
-    getOrInsert(clusters, cluster, () => []).push(line);
+    if (!clusters.has(cluster)) clusters.set(cluster, []);
+    clusters.get(cluster)!.push(line);
   }
   const groups = new Map<string, Line[]>();
   for (const [{ pattern }, members] of clusters) {

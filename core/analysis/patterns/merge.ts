@@ -9,7 +9,6 @@
 
 import { compareText, utf8 } from "../../lib/bytes/text.ts";
 import { PatternFilter } from "../../logql/stages/pattern-filter.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { PatternRequest, PatternSeries } from "../../ports/patterns.ts";
 import { BUCKET_MS } from "./bucket-counts.ts";
 import type { Cluster } from "./cluster.ts";
@@ -78,7 +77,7 @@ class PatternGroups {
 
   get(level: string, pattern: string): StepCounts {
     const key = `${level} ${pattern}`;
-    return getOrInsert(this.#cache, key, () => this.#findGroup(level, pattern));
+    return this.#cache.getOrInsertComputed(key, () => this.#findGroup(level, pattern));
   }
 
   #findGroup(level: string, pattern: string): StepCounts {
@@ -89,7 +88,7 @@ class PatternGroups {
       return sum;
     }
     const cluster = this.#cluster(level, pattern);
-    const existing = getOrInsert(this.#groups, cluster, () => empty);
+    const existing = this.#groups.getOrInsertComputed(cluster, () => empty);
     return existing;
   }
 
@@ -100,7 +99,7 @@ class PatternGroups {
   }
 
   #cluster(level: string, pattern: string): Cluster {
-    const drain = getOrInsert(this.#drains, level, () => new Drain({ maxBuckets: 1 }));
+    const drain = this.#drains.getOrInsertComputed(level, () => new Drain({ maxBuckets: 1 }));
     const text = utf8(pattern);
     this.#tokens.read(text, 0, text.length);
     return drain.add(this.#tokens, text, { start: 0, end: text.length }).cluster;
@@ -131,7 +130,7 @@ function absorbNarrowPatterns(sums: readonly PatternSum[]): PatternSum[] {
     { readonly sum: PatternSum; readonly filter: PatternFilter }[]
   >();
   for (const sum of [...sums].sort(compareSums)) {
-    const levelAbsorbers = getOrInsert(absorbers, sum.level, () => []);
+    const levelAbsorbers = absorbers.getOrInsertComputed(sum.level, () => []);
     const text = utf8(sum.pattern);
     const wider = levelAbsorbers.find(({ filter }) => filter.test(text, 0, text.length));
     if (wider !== undefined) {

@@ -1,6 +1,5 @@
 /** Picks the earliest line of each wording, which a uniform sample would miss if it is rare. */
 import type { StreamBlock } from "../../model/block.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import { Tokens } from "../patterns/tokens.ts";
 
 /** Beyond this many lines, only the first of each stream are examined, so quiet ones still count. */
@@ -17,7 +16,7 @@ export function createFirstLineFilter(): (input: StreamBlock, row: number) => bo
   const streams = new Map<bigint, { lines: number; picks: number }>();
   const all = { lines: 0, picks: 0 };
   return ({ stream, block: { text, starts, ends, times } }, row) => {
-    const own = getOrInsert(streams, stream.fingerprint, () => ({ lines: 0, picks: 0 }));
+    const own = streams.getOrInsertComputed(stream.fingerprint, () => ({ lines: 0, picks: 0 }));
     if (own.picks >= STREAM_QUOTA || all.picks >= MAX_PICKS) return false;
     if (++own.lines > STREAM_QUOTA && ++all.lines > MAX_EXAMINED_LINES) return false;
     tokens.read(text, starts[row]!, Math.min(ends[row]!, starts[row]! + EXAMINED_BYTES));

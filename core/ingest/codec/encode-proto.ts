@@ -12,7 +12,6 @@ import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import type { MetadataColumn } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { PushStream } from "../../model/push.ts";
 import { countLineBytes, type RowRange, rangeOf } from "../../model/row-range.ts";
 import { TAG } from "./decode-proto.ts";
@@ -179,7 +178,7 @@ class PairWriter {
 
   useSymbols(symbols: readonly string[]): void {
     const create = () => new Int32Array(SLOT.count * (symbols.length + 1));
-    this.#slots = getOrInsert(this.#slotsBySymbols, symbols, create);
+    this.#slots = this.#slotsBySymbols.getOrInsertComputed(symbols, create);
   }
 
   measure({ symbols, pairStarts, pairs }: MetadataColumn, row: number): number {

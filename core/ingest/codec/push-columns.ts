@@ -21,7 +21,6 @@ import { utf8Size } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { PushStream } from "../../model/push.ts";
 import { countLineBytes, rangeOf } from "../../model/row-range.ts";
 import { type RawStream, RawStreamCollector } from "./raw-stream.ts";
@@ -58,7 +57,10 @@ export function encodeColumns(streams: readonly Omit<PushStream, "labels">[]): U
     const { lanes, text } = getViews(batch);
     const indexes =
       metadata &&
-      getOrInsert(newIndexes, metadata.symbols, () => new Uint32Array(metadata.symbols.length + 1));
+      newIndexes.getOrInsertComputed(
+        metadata.symbols,
+        () => new Uint32Array(metadata.symbols.length + 1),
+      );
     for (let source = first; source < end; source++, row++) {
       words[COUNTS + 2 * row] = lanes[2 * source]!;
       words[COUNTS + 2 * row + 1] = lanes[2 * source + 1]!;

@@ -5,7 +5,6 @@
  */
 
 import { Corrupt } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
 import { writeSyncedFile } from "../../storage/wal/small-files.ts";
@@ -43,7 +42,7 @@ export function detectBadSectors(disk: WalDisk, deps: BadSectorDeps): WalDisk {
       // An index is not worth the wait, because it can be built again.
       if (damaged.has(path) || path.endsWith(INDEX_SUFFIX))
         throw new Corrupt("the disk cannot read it", { cause: error });
-      const checked = getOrInsert(checks, path, () =>
+      const checked = checks.getOrInsertComputed(path, () =>
         check(path, read)
           .catch(() => {})
           .finally(() => checks.delete(path)),

@@ -12,7 +12,6 @@
 import { streamToken } from "../../lib/labels/fingerprint.ts";
 import { Unavailable } from "../../model/errors.ts";
 import { FAST_PATHS } from "../../model/fast-paths.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Ring, RingIdentity } from "../../ports/ring.ts";
@@ -109,14 +108,14 @@ export class Ownership {
   }
 
   #getLoad(tenant: Tenant): TenantLoad {
-    return getOrInsert(this.#loads, tenant, createLoad);
+    return this.#loads.getOrInsertComputed(tenant, createLoad);
   }
 
   #place(tenant: Tenant, stream: Stream): Placement {
     const view = this.#view;
     if (stream.placement?.view === view) return stream.placement;
     const replicas = this.#findReplicas(getStreamToken(tenant, stream));
-    stream.placement = getOrInsert(view, replicas.map(({ id }) => id).join(), () => {
+    stream.placement = view.getOrInsertComputed(replicas.map(({ id }) => id).join(), () => {
       const position = replicas.findIndex(({ id }) => id === this.selfId);
       const others = replicas.filter(({ id }) => id !== this.selfId);
       return { rank: position < 0 ? others.length : position, others, view };

@@ -16,7 +16,6 @@ import type { STORED_CHUNKS_REQUEST, STORED_CHUNKS_RESPONSE } from "../../cluste
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import { literalTenant, SINGLE_TENANT, type Tenant } from "../../model/tenant.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { RingIdentity } from "../../ports/ring.ts";
@@ -242,7 +241,7 @@ export class SharedFlush {
       findings.set(due, { stored: [], awaited: [] });
       const { others } = ownership.locate(due.stream.tenant, due.stream);
       for (const member of [...others, ...othersLeaving])
-        getOrInsert(byMember, member.id, () => ({ member, streams: [] })).streams.push(due);
+        byMember.getOrInsertComputed(member.id, () => ({ member, streams: [] })).streams.push(due);
     }
     const askMember = async ({
       member,

@@ -9,7 +9,6 @@
 
 import { getViews } from "../../lib/bytes/block-views.ts";
 import { toMsCeil } from "../../lib/bytes/timestamp-lanes.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import { rangeOf, type StreamRows } from "../../model/row-range.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { ACCEPT_LOSS_COMMAND, type WalLoss } from "../../model/wal-loss.ts";
@@ -131,7 +130,10 @@ export class WalLosses {
   #addLinesInMemory(): Promise<void> {
     const bounds = new Map<string, [firstMs: number, lastMs: number]>();
     for (const { stream, firstMs, lastMs } of this.#ingester.listUnindexedChunks()) {
-      const range = getOrInsert(bounds, stream.tenant, (): [number, number] => [firstMs, lastMs]);
+      const range = bounds.getOrInsertComputed(stream.tenant, (): [number, number] => [
+        firstMs,
+        lastMs,
+      ]);
       range[0] = Math.min(range[0], firstMs);
       range[1] = Math.max(range[1], lastMs);
     }

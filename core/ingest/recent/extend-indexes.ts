@@ -6,7 +6,6 @@
 
 import { lowerBound } from "../../lib/bytes/lower-bound.ts";
 import { FAST_PATHS } from "../../model/fast-paths.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { Part } from "./part.ts";
 import type { PlannedChunk } from "./planned-chunk.ts";
 import type { RecentLines } from "./recent-lines.ts";
@@ -32,7 +31,7 @@ export function advanceExtension(
       lines.extensions++;
     }
     if (numbers[position]! >= firstPart)
-      getOrInsert(waiting, parts[position]!, () => []).push(chunk);
+      waiting.getOrInsertComputed(parts[position]!, () => []).push(chunk);
   }
   return parts.findLast(
     (part) => !part.isExtended && !part.index?.lackedKeys && isWide(part, waiting.get(part) ?? []),

@@ -7,7 +7,6 @@ import { type CacheRegion, MemoryCache } from "../../lib/cache/cache.ts";
 import type { MemoryHolder, MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import { newScanStats } from "../../model/stats.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { msToNs, startOfMs } from "../../model/time.ts";
@@ -304,14 +303,16 @@ export class PartIndexer {
         const stored = await read(size + table.start, table.end - table.start);
         return { value: decodeRunTable(stored, runCount), bytes: 16 * runCount };
       };
-      getOrInsert(groups, tenant, () => []).push({
-        ...bounds,
-        minTime: startOfMs(bounds.firstMs),
-        maxTime: msToNs(bounds.lastMs),
-        part: part.number,
-        group: segment.groups[number]!,
-        listRuns: (access) => segment.sections.loadCached(`runs ${number}`, access, load),
-      });
+      groups
+        .getOrInsertComputed(tenant, () => [])
+        .push({
+          ...bounds,
+          minTime: startOfMs(bounds.firstMs),
+          maxTime: msToNs(bounds.lastMs),
+          part: part.number,
+          group: segment.groups[number]!,
+          listRuns: (access) => segment.sections.loadCached(`runs ${number}`, access, load),
+        });
     }
     const ownBytes = segment.memoryBytes + LACKED_KEY_BYTES * (lackedKeys?.size ?? 0);
     return { groups, fileBytes, memoryBytes: memoryBytes + ownBytes, lackedKeys };

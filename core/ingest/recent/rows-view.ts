@@ -8,7 +8,6 @@ import { release } from "../../lib/bytes/release.ts";
 import type { CacheRegion } from "../../lib/cache/cache.ts";
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { nsToMsCeil } from "../../model/time.ts";
 import type { IndexedGroup, InMemoryBlock, SelectedRun } from "../../ports/log-source.ts";
@@ -156,7 +155,7 @@ class BatchReader {
     const rowsByFrame = selected && new Map<number, SelectedRun["rows"]>();
     for (const { run, rows } of selected ?? []) {
       rowsByFrame!.set(FRAMES_PER_PART * run.part + run.frame, rows);
-      getOrInsert(this.#selectedFrames, run.part, () => new Set()).add(run.frame);
+      this.#selectedFrames.getOrInsertComputed(run.part, () => new Set()).add(run.frame);
     }
     if (text !== undefined) {
       this.#firstPart = Math.min(this.#firstPart, chunk.firstPart);
@@ -170,7 +169,7 @@ class BatchReader {
     const firstMs = text ? nsToMsCeil(text.minTime) : 0;
     const lastMs = text ? nsToMsCeil(text.maxTime) : 0;
     const reading = { chunk, text, expectedBytes, collector, rowsByFrame, firstMs, lastMs };
-    getOrInsert(this.#byKey, chunk.key, () => []).push(reading);
+    this.#byKey.getOrInsertComputed(chunk.key, () => []).push(reading);
     return reading;
   }
 

@@ -6,7 +6,6 @@
  * the least time runs first, so short queries overtake long ones without needing a cost estimate.
  */
 
-import { getOrInsert } from "../../model/maps.ts";
 import type { Job, Scheduler, WorkClass } from "../../ports/clock.ts";
 
 /** How long work may occupy the event loop before it yields. */
@@ -44,7 +43,7 @@ export function newJob(workClass: WorkClass): Job {
 /** Returns the job of the query that owns this abort signal, or a new job if there is no signal. */
 export function queryJob(signal: AbortSignal | undefined): Job {
   if (signal === undefined) return newJob("query");
-  return getOrInsert(queryJobs, signal, () => newJob("query"));
+  return queryJobs.getOrInsertComputed(signal, () => newJob("query"));
 }
 
 /** The query tag with which rulers mark their queries. */
@@ -105,12 +104,11 @@ export class RunQueue<T> {
   /** The items of one job keep their order. */
   add(job: Job, item: T): void {
     const owners = this.#classes[job.workClass];
-    const { jobs } = getOrInsert(
-      owners,
+    const { jobs } = owners.getOrInsertComputed(
       job.owner,
       (): OwnerQueue<T> => ({ jobs: new Map(), turns: 0 }),
     );
-    getOrInsert(jobs, job, () => []).push(item);
+    jobs.getOrInsertComputed(job, () => []).push(item);
     this.#size++;
   }
 

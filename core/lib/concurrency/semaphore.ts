@@ -2,7 +2,6 @@
  * Limits how many async functions run at once. A free permit goes to the owner, such as a tenant,
  * that has the fewest. The functions of one owner start in FIFO order.
  */
-import { getOrInsert } from "../../model/maps.ts";
 import { ownerOf } from "./scheduler.ts";
 
 interface Share {
@@ -44,7 +43,7 @@ export class Semaphore {
   /** An aborted caller leaves the queue immediately. */
   async run<T>(work: () => Promise<T>, signal?: AbortSignal, owner = ownerOf(signal)): Promise<T> {
     signal?.throwIfAborted();
-    const share = getOrInsert(this.#shares, owner, () => ({
+    const share = this.#shares.getOrInsertComputed(owner, () => ({
       running: 0,
       lastGrant: 0,
       waiters: [],

@@ -6,7 +6,6 @@
 import type { StreamId } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Label, Labels } from "../../model/labels.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import { joinRecords } from "../../model/records.ts";
 import { ByteCursor } from "../bytes/cursor.ts";
 import { fromUtf8 } from "../bytes/text.ts";
@@ -35,7 +34,7 @@ export function encodeLabelTable(sets: readonly Labels[]): EncodedLabelTable {
       if (offset === undefined) {
         offset = pairs.size;
         offsets.set(label, offset);
-        pairs.uvarint(getOrInsert(names, label[0], () => names.size));
+        pairs.uvarint(names.getOrInsertComputed(label[0], () => names.size));
         pairs.string(label[1]);
       }
       lists[position++] = offset;

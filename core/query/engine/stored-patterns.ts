@@ -16,7 +16,6 @@ import { labelValue } from "../../lib/labels/labels.ts";
 import { printMatchers } from "../../lib/labels/matcher.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";
 import { DETECTED_LEVEL, LEVEL_WORDS } from "../../model/levels.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { msToNs, nsToMs } from "../../model/time.ts";
 import { asNote } from "../../model/warnings.ts";
@@ -271,9 +270,12 @@ class SampleMiner {
       labelValue(labels.labels, "level");
     const level = LEVEL_WORDS.get(levelText.toLowerCase()) ?? "unknown";
     // The miner counts by step itself, so the tree's own time buckets are kept to the minimum.
-    const drain = getOrInsert(this.#drainsByLevel, level, () => new Drain({ maxBuckets: 1 }));
+    const drain = this.#drainsByLevel.getOrInsertComputed(
+      level,
+      () => new Drain({ maxBuckets: 1 }),
+    );
     const { cluster } = drain.add(this.#tokens, text, { start: 0, end: text.length });
-    return getOrInsert(this.#patterns, cluster, () => ({ level, steps: new Map() }));
+    return this.#patterns.getOrInsertComputed(cluster, () => ({ level, steps: new Map() }));
   }
 }
 

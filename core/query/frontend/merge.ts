@@ -5,7 +5,6 @@ import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { ResultEntry } from "../../model/result.ts";
 import {
   type MatrixSeries,
@@ -78,7 +77,11 @@ function sortedBatch({ labels, entries }: ResultStream): SortedBatch<LineEntry> 
 export function concatSeries(series: readonly MatrixSeries[]): MatrixSeries[] {
   const merged = new Map<string, { labels: Labels; times: number[]; values: number[] }>();
   for (const { labels, times, values } of series) {
-    const all = getOrInsert(merged, printLabels(labels), () => ({ labels, times: [], values: [] }));
+    const all = merged.getOrInsertComputed(printLabels(labels), () => ({
+      labels,
+      times: [],
+      values: [],
+    }));
     for (const time of times) all.times.push(time);
     for (const value of values) all.values.push(value);
   }

@@ -8,7 +8,6 @@ import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
 import { printExpr } from "../../logql/syntax/print.ts";
 import { assert, BadRequest } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import { type MatrixSeries, resultBytes, resultSeries } from "../../model/result.ts";
 import { type Schema, touchesBolt } from "../../model/schema.ts";
 import { newScanStats } from "../../model/stats.ts";
@@ -175,7 +174,7 @@ async function* combineShards(
 ) {
   const byLabels = new Map<string, MatrixSeries[]>();
   for (const series of responses.flatMap(({ result }) => resultSeries(result))) {
-    getOrInsert(byLabels, printLabels(series.labels), () => []).push(series);
+    byLabels.getOrInsertComputed(printLabels(series.labels), () => []).push(series);
     await pacer.step();
   }
   const stepIndexByTime = new Map(

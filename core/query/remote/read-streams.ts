@@ -20,7 +20,6 @@ import { distinctStreams } from "../../lib/labels/stream-numbers.ts";
 import { escapeRegex } from "../../lib/text/escape-regex.ts";
 import { type Block, EMPTY_BLOCK, type StreamBlock, type StreamId } from "../../model/block.ts";
 import { ReaderLost, TooLarge } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import { type Schema, touchesBolt } from "../../model/schema.ts";
 import { addWarning } from "../../model/stats.ts";
 import { msToNs, nsToMs, nsToMsCeil } from "../../model/time.ts";
@@ -272,7 +271,7 @@ async function fetchLines(
         if (bytes > maxBytes) throw TOO_MANY_LINES;
         for (const { stream, block } of decodeResponseStreams(message, streamCache)) {
           if (block.rows === 0 || select.wants?.(stream) === false) continue;
-          getOrInsert(blocks, stream, () => []).push(trimBlockText(block));
+          blocks.getOrInsertComputed(stream, () => []).push(trimBlockText(block));
         }
       }
     } catch (error) {

@@ -12,7 +12,6 @@ import type { ChunkDescription, StreamDescription } from "../../cluster/rpc/snap
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import type { Digests } from "../../model/digests.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import { msToNs, nsToMsCeil } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { RemoteSpan, Select, StreamSpans, StreamWindow } from "../../ports/log-source.ts";
@@ -193,7 +192,9 @@ export async function listPageSpans(
   const unpaged = new Map<Listing, StreamWindow[]>();
   for (const copy of copies) {
     for (const window of isOwned(copy) ? [] : listWindows(copy))
-      getOrInsert(unpaged, copy.listing, () => []).push({ ...window, stream: copy.position });
+      unpaged
+        .getOrInsertComputed(copy.listing, () => [])
+        .push({ ...window, stream: copy.position });
   }
   const requestPage = async ([listing, windows]: [Listing, StreamWindow[]]) =>
     [listing, await listing.snapshot.page(windows, options.request)] as const;

@@ -34,7 +34,6 @@ import {
   TooManyStreams,
   Unavailable,
 } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import { StreamOutlines } from "../../model/stream-outlines.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type {
@@ -194,7 +193,7 @@ export class Snapshot implements RemoteReader {
   describe(position: number, options: DescribeOptions = {}): Promise<StreamDescription> {
     const create = () => new Batch((positions: number[]) => this.describeAll(positions, options));
     const key = `${options.omitsDigests} ${options.standsIn}`;
-    return getOrInsert(this.#describeBatches, key, create).add(position);
+    return this.#describeBatches.getOrInsertComputed(key, create).add(position);
   }
 
   page(windows: readonly StreamWindow[], page: PageRequest): Promise<Page> {
@@ -273,7 +272,7 @@ export class Snapshot implements RemoteReader {
     await this.#receive(this.#maxMissed, (response) => {
       this.#deps.memory?.reserve(response.rows.length);
       for (const { position, block } of decodeRows(response.rows))
-        getOrInsert(blocks, position, () => []).push(block);
+        blocks.getOrInsertComputed(position, () => []).push(block);
       this.#addStreams(response, this.#owned);
       end ??= response.pageEnd;
     });

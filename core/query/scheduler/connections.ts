@@ -3,7 +3,6 @@
  * and queriers both use it to connect to the query queue.
  */
 import { unlessAborted } from "../../lib/concurrency/unless-aborted.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { Clock, Random } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
 
@@ -55,7 +54,7 @@ export async function keepConnected(
     }
   };
   const setStreamCount = (address: string, count: number) => {
-    const streams = getOrInsert(streamsByAddress, address, () => []);
+    const streams = streamsByAddress.getOrInsertComputed(address, () => []);
     for (const stream of streams.splice(count)) stream.abort();
     while (streams.length < count) {
       const stream = new AbortController();

@@ -12,7 +12,6 @@ import type { SCHEDULER } from "../../cluster/rpc/methods.ts";
 import { fnv1 } from "../../lib/bytes/fnv1.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { unlessAborted } from "../../lib/concurrency/unless-aborted.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
 import { RPC_CODES, RpcFailure } from "../../ports/rpc.ts";
 
@@ -204,7 +203,7 @@ class QueueNode<T> {
   add(request: T, [name, ...rest]: readonly string[]): void {
     this.size++;
     if (name === undefined) this.#requests.add(request);
-    else getOrInsert(this.children, name, () => new QueueNode()).add(request, rest);
+    else this.children.getOrInsertComputed(name, () => new QueueNode()).add(request, rest);
   }
 
   remove(request: T, [name, ...rest]: readonly string[]): boolean {

@@ -14,7 +14,6 @@ import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
 import type { CompareOp } from "../../logql/syntax/ast-stages.ts";
 import { Unavailable } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Expression } from "../rules/expression.ts";
@@ -86,7 +85,7 @@ export class SharedScans {
       void this.#run(key, tenant, timeMs);
     }
     const operand = expression.threshold?.operand ?? expression.text;
-    const waiting = getOrInsert(scan, operand, () => []);
+    const waiting = scan.getOrInsertComputed(operand, () => []);
     return new Promise((resolve) => waiting.push({ expression, resolve }));
   }
 
@@ -142,7 +141,10 @@ export class SharedScans {
   }
 
   #withTenantLimit<T>(tenant: Tenant, work: () => Promise<T>): Promise<T> {
-    const semaphore = getOrInsert(this.#semaphores, tenant, () => new Semaphore(SCAN_CONCURRENCY));
+    const semaphore = this.#semaphores.getOrInsertComputed(
+      tenant,
+      () => new Semaphore(SCAN_CONCURRENCY),
+    );
     return semaphore.run(work);
   }
 }

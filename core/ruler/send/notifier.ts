@@ -7,7 +7,6 @@ import { withTimeout } from "../../lib/concurrency/timeout.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { relabel } from "../../lib/labels/relabel.ts";
 import type { Labels } from "../../model/labels.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { AlertNotification } from "../evaluation/context.ts";
 import { createTestNotification } from "./alert-message.ts";
 import { AlertQueue, type AlertQueueDeps } from "./alert-queue.ts";
@@ -115,8 +114,7 @@ export class Notifier {
   }
 
   #openQueue(target: AlertTarget): AlertQueue {
-    const queue = getOrInsert(
-      this.#queues,
+    const queue = this.#queues.getOrInsertComputed(
       getQueueKey(target),
       () => new AlertQueue(this.#user, target, this.#deps),
     );

@@ -2,7 +2,6 @@
 
 import { BadRequest } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import type { EvaluationResult } from "../evaluation/context.ts";
 import type { LinkSettings } from "../evaluation/links.ts";
@@ -80,7 +79,9 @@ export class Senders {
       throw new BadRequest(
         "no receiver is configured: set ruler.webhook_url or ruler.alertmanager_url",
       );
-    const notifier = getOrInsert(this.#notifiers, tenant, () => this.#createNotifier(tenant));
+    const notifier = this.#notifiers.getOrInsertComputed(tenant, () =>
+      this.#createNotifier(tenant),
+    );
     await notifier.sendTest(
       alertTargets,
       settings.pageUrl || settings.fallbackPageUrl || settings.externalUrl,

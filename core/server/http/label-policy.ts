@@ -13,7 +13,6 @@ import { compileMatcher } from "../../lib/labels/matcher.ts";
 import { parseSelector } from "../../logql/syntax/parse.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { type LabelPolicy, POLICY_HEADER, type Selector } from "../../model/label-policy.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import { literalTenant, type Tenant } from "../../model/tenant.ts";
 import { EVERY_TENANT, grantedSelectors } from "../auth/grants.ts";
 import { getCredential } from "./auth-middleware.ts";
@@ -102,7 +101,7 @@ export function getLabelPolicy({ headers }: Request): LabelPolicy | undefined {
   const policy = new Map<Tenant, Selector[]>();
   for (const entry of header.split(",")) {
     const { tenant, selector } = decodeEntry(entry.trim());
-    getOrInsert(policy, tenant, () => []).push(parsePolicySelector(selector, POLICY_HEADER));
+    policy.getOrInsertComputed(tenant, () => []).push(parsePolicySelector(selector, POLICY_HEADER));
   }
   return policy;
 }

@@ -10,7 +10,6 @@ import { StoredRing } from "../../cluster/ring/ring.ts";
 import { Addressing } from "../../cluster/rpc/addressing.ts";
 import { PeerPool } from "../../cluster/rpc/peer-pool.ts";
 import { Bug } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { RingIdentity, RingMembers, RingName, RingStore } from "../../ports/ring.ts";
 import type { RpcDialer } from "../../ports/rpc.ts";
 import { type RingConfig, ringConfig, type SelfConfig } from "../settings/ring-settings.ts";
@@ -68,11 +67,11 @@ export function createRings(
     isShared: shared !== undefined,
     store,
     history,
-    config: (name) => getOrInsert(configs, name, () => ringConfig(config, name)),
+    config: (name) => configs.getOrInsertComputed(name, () => ringConfig(config, name)),
     members: (name) => store.read(rings.config(name).key),
     // A view is kept, because a new one would sort all tokens again.
     ring: (name) =>
-      getOrInsert(views, name, () => {
+      views.getOrInsertComputed(name, () => {
         const { key, lookup: settings } = rings.config(name);
         const ownHistory = name === "ingester" ? history : undefined;
         return new StoredRing({ store, key, clock, settings, history: ownHistory });

@@ -11,7 +11,6 @@ import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { quoteJson } from "../../lib/go/json-text.ts";
 import { parseLogQuery, parseSelector } from "../../logql/syntax/parse.ts";
 import type { Labels } from "../../model/labels.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import { resultBytes } from "../../model/result.ts";
 import { NS_PER_MS } from "../../model/time.ts";
 import type { RangeRequest } from "../../ports/query-service.ts";
@@ -192,7 +191,7 @@ function countDistinctValues(series: readonly Labels[]): [name: string, values: 
   const values = new Map<string, Set<string>>();
   for (const labels of series) {
     for (const [name, value] of labels) {
-      getOrInsert(values, name, () => new Set()).add(value);
+      values.getOrInsertComputed(name, () => new Set()).add(value);
     }
   }
   return [...values]

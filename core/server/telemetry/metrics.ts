@@ -3,7 +3,6 @@
  * per label set. Families and series are created on first use, which also fixes the family's type.
  */
 import { escapeLabelValue } from "../../lib/text/escape-label-value.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { Meter } from "../../ports/meter.ts";
 import { type Family, type Format, printFamilies, type Series } from "./exposition.ts";
 import { getBuckets } from "./metric-buckets.ts";
@@ -86,7 +85,7 @@ export class Metrics implements Meter {
   }
 
   #createSeries(name: string, kind: Kind, labels: MetricLabels): Series | undefined {
-    const family = getOrInsert(this.#families, name, () => {
+    const family = this.#families.getOrInsertComputed(name, () => {
       // A registry without any definitions prints no help texts.
       const help =
         this.#definitions.get(name)?.help ?? (this.#definitions.size > 0 ? defaultHelp(name) : "");
@@ -99,7 +98,7 @@ export class Metrics implements Meter {
     let node = this.#seriesTree;
     for (const key of [name, ...Object.entries(labels).flat()]) {
       node.children ??= new Map();
-      node = getOrInsert(node.children, key, createNode);
+      node = node.children.getOrInsertComputed(key, createNode);
     }
     node.series = newSeries(name, family.kind, labels);
     family.series.set(printLabels(labels), node.series);

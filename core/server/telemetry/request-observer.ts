@@ -2,7 +2,6 @@
 
 import { maskParameters } from "../../config/mask.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Level, Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
@@ -67,7 +66,7 @@ export function createRequestObserver(options: ObserverOptions): RequestObserver
   const inflight = new Map<string, Map<string, number>>();
 
   function addInflight(method: string, route: string, change: number): void {
-    const byRoute = getOrInsert(inflight, method, () => new Map());
+    const byRoute = inflight.getOrInsertComputed(method, () => new Map());
     const value = (byRoute.get(route) ?? 0) + change;
     byRoute.set(route, value);
     meter.gauge("loki_inflight_requests", value, { method, route });

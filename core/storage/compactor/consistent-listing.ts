@@ -11,7 +11,6 @@
 import { compareText } from "../../lib/bytes/text.ts";
 import { backoffMs } from "../../lib/concurrency/backoff.ts";
 import { Unavailable } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type {
@@ -61,7 +60,7 @@ export class ConsistentListingStore implements ObjectStore {
     if (!isTracked(key)) return await this.#store.put(key, bytes, options);
     // Recorded first, because a request that fails may have stored the object.
     for (const folder of parentFolders(key))
-      getOrInsert(this.#written, folder, () => new Map()).set(key, bytes.length);
+      this.#written.getOrInsertComputed(folder, () => new Map()).set(key, bytes.length);
     this.#deleted.delete(key);
     try {
       const isStored = await this.#store.put(key, bytes, options);

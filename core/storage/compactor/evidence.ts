@@ -15,7 +15,6 @@ import { labelsEqual } from "../../lib/labels/labels.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import { Bug, ignoreCorrupt, StoreUnreachable } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { msToNs, nsToMs } from "../../model/time.ts";
 import type { DeleteRequests } from "../../ports/delete-requests.ts";
@@ -210,7 +209,9 @@ export class Evidence {
     const { indexes, objects } = this.#options;
     if (indexPrefix === undefined || indexes.some(({ prefix }) => prefix === indexPrefix))
       return false;
-    return await getOrInsert(this.#hasTables, indexPrefix, () => hasTables(objects, indexPrefix));
+    return await this.#hasTables.getOrInsertComputed(indexPrefix, () =>
+      hasTables(objects, indexPrefix),
+    );
   }
 
   /** Checks the reasons that need no download of the chunk. */

@@ -6,7 +6,6 @@ import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { ByteWindow, type ReadableBytes } from "../../lib/spill/byte-window.ts";
 import type { Scratch } from "../../lib/spill/scratch.ts";
 import { assert, Unavailable } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import { getIndexVersion, isBolt } from "../../model/schema.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import type { Codecs } from "../../ports/codecs.ts";
@@ -317,7 +316,7 @@ export async function listTable(
     if (folder !== undefined && tenant === undefined) skipped.add(`${base}${folder}/`);
     else if (parseFileName(file) === undefined) skipped.add(key);
     else if (tenant === undefined) multiTenantFiles.push(key);
-    else getOrInsert(tenantFiles, tenant, () => []).push(key);
+    else tenantFiles.getOrInsertComputed(tenant, () => []).push(key);
   }
   for (const key of skipped)
     logger.log("warn", "skipped an object that is not an index file", { "table-name": table, key });

@@ -2,7 +2,6 @@
 
 import { Corrupt, Unavailable } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
@@ -77,7 +76,7 @@ export class IndexView {
       const { fromMs, throughMs, fingerprint } = chunk;
       if (fingerprint < this.#fingerprints.low) this.#fingerprints.low = fingerprint;
       if (fingerprint > this.#fingerprints.high) this.#fingerprints.high = fingerprint;
-      const stream = getOrInsert(this.#streams, formatStreamKey(chunk), () => ({
+      const stream = this.#streams.getOrInsertComputed(formatStreamKey(chunk), () => ({
         fromMs,
         throughMs,
         indexed: [],
@@ -96,7 +95,7 @@ export class IndexView {
       if (chunks.every((chunk) => view.find(chunk) !== undefined)) break;
       for await (const file of indexFiles(options, days)) {
         const { key, tenant, deps } = file;
-        const keys = getOrInsert(visitedKeys, deps.store, () => new Set());
+        const keys = visitedKeys.getOrInsertComputed(deps.store, () => new Set());
         if (keys.has(key) || (tenant !== undefined && !tenants.has(tenant))) continue;
         keys.add(key);
         await view.#addFile(file, tenants, options.keptIndexes);
@@ -167,14 +166,16 @@ export class IndexView {
         const chunk = { tenant, fingerprint, fromMs, throughMs, checksum, labels, tables: [table] };
         if (!overlaps(chunk, stream)) continue;
         if (!isRead) {
-          getOrInsert(this.#unread, formatStreamKey(chunk), () => []).push({
-            key,
-            fromMs,
-            throughMs,
-          });
+          this.#unread
+            .getOrInsertComputed(formatStreamKey(chunk), () => [])
+            .push({
+              key,
+              fromMs,
+              throughMs,
+            });
           continue;
         }
-        const entry = getOrInsert(this.#byName, formatChunkName(chunk), () => chunk);
+        const entry = this.#byName.getOrInsertComputed(formatChunkName(chunk), () => chunk);
         if (entry === chunk) stream.indexed.push(chunk);
         else entry.tables.push(table);
       }

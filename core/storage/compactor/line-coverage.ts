@@ -7,7 +7,6 @@ import { compareTimes, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { Block } from "../../model/block.ts";
 import { ignoreCorrupt } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import {
   type BlockMeta,
@@ -148,7 +147,7 @@ function flagSharedRows(block: Block, other: Block, found: Uint8Array): void {
 function groupRowsByHash(block: Block): Map<number, number[]> {
   const groups = new Map<number, number[]>();
   for (let row = 0; row < block.rows; row++)
-    getOrInsert(groups, hashRow(block, row), () => []).push(row);
+    groups.getOrInsertComputed(hashRow(block, row), () => []).push(row);
   return groups;
 }
 

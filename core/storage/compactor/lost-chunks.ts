@@ -10,7 +10,6 @@ import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt, ignoreCorrupt } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import { getIndexVersion, type Schema } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -162,7 +161,7 @@ class LossRun {
           return lost.copy !== undefined && overlap(lost.copy, table) ? lost.copy : [];
         });
         const version = getIndexVersion(table.period);
-        const writer = getOrInsert(writers, tenant, () => new IndexWriter({ version }));
+        const writer = writers.getOrInsertComputed(tenant, () => new IndexWriter({ version }));
         if (kept.length > 0) writer.add(labels, fingerprint, kept);
       }
       if (!hasChanged) continue;

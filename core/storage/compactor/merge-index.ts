@@ -8,7 +8,6 @@ import { runStepsPaced } from "../../lib/concurrency/steps.ts";
 import type { ReadableBytes } from "../../lib/spill/byte-window.ts";
 import type { Scratch } from "../../lib/spill/scratch.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { IndexVersion } from "../tsdb/layout.ts";
@@ -108,7 +107,7 @@ export class IndexMerge {
   }
 
   #getGroup(tenant: Tenant): number {
-    return getOrInsert(this.#groups, tenant, () => this.#groups.size);
+    return this.#groups.getOrInsertComputed(tenant, () => this.#groups.size);
   }
 
   /** Adds each series of a file to the group that `chooseGroup` returns, if any. */

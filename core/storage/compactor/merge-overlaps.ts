@@ -13,7 +13,6 @@ import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { labelsEqual } from "../../lib/labels/labels.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import { msToNs } from "../../model/time.ts";
 import { openObject } from "../chunk/object.ts";
 import { isObjectRefused } from "../objstore/failure.ts";
@@ -279,7 +278,7 @@ class StreamMerger {
         throw new Corrupt("its labels differ from those in the index");
       return { ref, object, reader: new BlockReader(object.chunk, codecs) };
     };
-    return getOrInsert(this.#opened, ref, () =>
+    return this.#opened.getOrInsertComputed(ref, () =>
       download().catch((error) => this.#skip(ref, error)),
     );
   }
@@ -287,8 +286,7 @@ class StreamMerger {
   /** A shared cache may still have a chunk that the store has lost. */
   #checkStored(ref: ChunkRef): Promise<boolean> {
     const { chunks } = this.#run.options;
-    return getOrInsert(
-      this.#isStored,
+    return this.#isStored.getOrInsertComputed(
       ref,
       async () =>
         this.#created.has(ref) || (await chunks.detectSchema(this.#locate(ref))) !== undefined,

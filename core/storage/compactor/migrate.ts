@@ -11,7 +11,6 @@ import { bytesEqual } from "../../lib/bytes/equal.ts";
 import { labelsEqual } from "../../lib/labels/labels.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import { getChunkFormat, periodAt } from "../../model/schema.ts";
 import { literalTenant } from "../../model/tenant.ts";
 import { nsToMs } from "../../model/time.ts";
@@ -288,7 +287,7 @@ class Migration implements CopyWriter {
     filters: Filters,
   ): Promise<boolean> {
     const { target, tenants, codecs, encoding, from, to, onChunk } = this.#options;
-    const { written, counts } = getOrInsert(this.#units, name.tenant, () => ({
+    const { written, counts } = this.#units.getOrInsertComputed(name.tenant, () => ({
       written: [],
       counts: { ...ZERO_COUNTS },
     }));
@@ -344,7 +343,9 @@ class Migration implements CopyWriter {
   }
 
   #getFilters(name: string, applies: (request: DeleteRequest) => boolean): Filters {
-    return getOrInsert(this.#filters, name, () => filtersByTenant(this.#requests.filter(applies)));
+    return this.#filters.getOrInsertComputed(name, () =>
+      filtersByTenant(this.#requests.filter(applies)),
+    );
   }
 
   /** Reports the requests that were made or cancelled since the start. Returns whether none was. */

@@ -7,7 +7,6 @@
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Random } from "../../ports/clock.ts";
 import { type DeleteFilter, filtersByTenant } from "../deletes/filter.ts";
@@ -138,7 +137,7 @@ export async function addToIndex(
   const newIndexes = new Map<IndexLocation, IndexHead>();
   for (const entry of entries) {
     for (const { table, indexLocation } of tablesForChunk(entry.ref, options))
-      getOrInsert(newIndexes, indexLocation, () => new IndexHead()).add(table, entry);
+      newIndexes.getOrInsertComputed(indexLocation, () => new IndexHead()).add(table, entry);
   }
   for (const [{ store, prefix }, newIndex] of newIndexes) {
     await newIndex.flush(async (tables) => {

@@ -6,7 +6,6 @@
 import { printLabels } from "../../lib/labels/labels.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import type { Labels } from "../../model/labels.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Table } from "../tsdb/table.ts";
 import { formatChunkName } from "./marks.ts";
@@ -73,13 +72,13 @@ export class RemovalStats {
     const amount = { chunks: isWholeChunk ? 1 : 0, lines, bytes };
     const day = new Date(ref.fromMs).toISOString().slice(0, 10);
     addAmount(this.#total, amount);
-    addAmount(getOrInsert(this.#tenants, tenant, zeroAmount), amount);
-    addAmount(getOrInsert(this.#days, day, zeroAmount), amount);
+    addAmount(this.#tenants.getOrInsertComputed(tenant, zeroAmount), amount);
+    addAmount(this.#days.getOrInsertComputed(day, zeroAmount), amount);
     const stream = printLabels(labels);
     const key = `${tenant} ${stream}`;
     if (!this.#streams.has(key)) this.#streamsBytes += measureStream(key);
     addAmount(
-      getOrInsert(this.#streams, key, () => ({ tenant, stream, ...zeroAmount() })),
+      this.#streams.getOrInsertComputed(key, () => ({ tenant, stream, ...zeroAmount() })),
       amount,
     );
     if (this.#streamsBytes > MAX_STREAMS_BYTES) this.#forgetSmallStreams();

@@ -13,7 +13,6 @@ import {
 import { printMatchers } from "../../lib/labels/matcher.ts";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
 import type { LimitsProvider, RetentionRule } from "../../model/limits.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { MatchOp } from "../../model/matcher.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -280,7 +279,7 @@ export async function readPolicyInForce(
   const cutoffs = new Map<Tenant, Cutoffs>();
   return {
     enforced: (tenant) =>
-      getOrInsert(cutoffs, tenant, () =>
+      cutoffs.getOrInsertComputed(tenant, () =>
         policies.map(({ rules }) => computeCutoffs(rules(tenant), timeMs)).reduce(intersectCutoffs),
       ),
     sizeBytes: findLargestSize(policies),

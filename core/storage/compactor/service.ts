@@ -6,7 +6,6 @@
  * next pass; they never stop the server.
  */
 
-import { getOrInsert } from "../../model/maps.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { Table } from "../tsdb/table.ts";
 import type { IndexLocation } from "./compact-table.ts";
@@ -422,7 +421,7 @@ function guardLocations(
 ): IndexLocation[] {
   const guards = new Map<ObjectStore, ObjectStore>();
   const guard = (store: ObjectStore) =>
-    getOrInsert(guards, store, () => {
+    guards.getOrInsertComputed(store, () => {
       const leased = leases.reduce((inner, lease) => lease.guard(inner), store);
       return new ConsistentListingStore(reclaimers.get(store)?.wrap(leased) ?? leased, options);
     });

@@ -6,7 +6,6 @@
  * files can wait for the next pass. Deletes, the sweep and the orphan scan must not.
  */
 import { Unavailable } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { ObjectInfo } from "../../ports/object-store.ts";
 import { overrideStore } from "../store/objects/override.ts";
 import type { IndexLocation } from "./compact-table.ts";
@@ -34,7 +33,7 @@ function addSharedListing(indexLocation: IndexLocation): IndexLocation {
     const folders = new Map<string, ObjectInfo[]>();
     try {
       for await (const object of store.list(prefix))
-        getOrInsert(folders, tableFolder(object.key), () => []).push(object);
+        folders.getOrInsertComputed(tableFolder(object.key), () => []).push(object);
     } catch (error) {
       if (!(error instanceof Unavailable)) throw error;
       // Each table is then listed by itself, so that one unreadable folder fails only its table.

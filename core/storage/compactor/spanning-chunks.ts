@@ -3,7 +3,6 @@
  * of each day, and tables are written and copied one by one. A copy can therefore have it in only
  * one, where a query of the other day would not find it.
  */
-import { getOrInsert } from "../../model/maps.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import type { WrittenChunk } from "../repair/migrate-target.ts";
 import type { IndexReader } from "../tsdb/reader.ts";
@@ -52,7 +51,7 @@ export class SpanningChunks {
     for (const chunk of chunks) {
       const { tenant, fingerprint, ref } = chunk;
       const key = formatChunkName({ tenant, fingerprint, ...ref });
-      const { listedDays } = getOrInsert(this.#partial, key, () => ({
+      const { listedDays } = this.#partial.getOrInsertComputed(key, () => ({
         chunk,
         table: { prefix, name },
         listedDays: new Set<number>(),
@@ -69,11 +68,14 @@ export class SpanningChunks {
     for (const partial of this.#partial.values()) {
       const { tenant, version, labels, fingerprint, ref } = partial.chunk;
       for (const table of this.#listMissingTables(partial)) {
-        const { writer } = getOrInsert(files, `${table.prefix}${table.name}/${tenant}`, () => ({
-          ...table,
-          tenant,
-          writer: new IndexWriter({ version: version === 3 ? 3 : 2 }),
-        }));
+        const { writer } = files.getOrInsertComputed(
+          `${table.prefix}${table.name}/${tenant}`,
+          () => ({
+            ...table,
+            tenant,
+            writer: new IndexWriter({ version: version === 3 ? 3 : 2 }),
+          }),
+        );
         writer.add(labels, fingerprint, [ref]);
       }
     }

@@ -14,7 +14,6 @@ import type {
   UnreadableDeleteRequest,
 } from "../../model/delete-request.ts";
 import { assert, BadRequest, Corrupt } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { DeleteRequests, RewrittenRequest } from "../../ports/delete-requests.ts";
@@ -184,7 +183,7 @@ export class BucketDeleteRequests implements DeleteRequests {
       const parsedKey = parseRequestKey(key);
       if (parsedKey === undefined) continue;
       const name = `${parsedKey.tenant}/${parsedKey.id}`;
-      const entry = getOrInsert(found, name, () => ({
+      const entry = found.getOrInsertComputed(name, () => ({
         tenant: parsedKey.tenant,
         id: parsedKey.id,
         rewritten: new Map(),

@@ -5,7 +5,6 @@
  */
 
 import { LRUCache } from "lru-cache";
-import { getOrInsert } from "../../model/maps.ts";
 import type { Clock } from "../../ports/clock.ts";
 
 /** The minimum time between cuts, so that one burst of SlowDowns counts once. */
@@ -83,7 +82,7 @@ export class AdaptiveRateLimiter {
   }
 
   #getState(prefix: string): PrefixState {
-    return getOrInsert<string, PrefixState>(this.#prefixes, prefix, () => ({
+    const state = this.#prefixes.get(prefix) ?? {
       rate: Number.POSITIVE_INFINITY,
       rateAfterCut: 0,
       lastCutMs: Number.NEGATIVE_INFINITY,
@@ -91,7 +90,9 @@ export class AdaptiveRateLimiter {
       nextMs: 0,
       windowRequests: 0,
       windowStartMs: this.#clock.ticksMs(),
-    }));
+    };
+    this.#prefixes.set(prefix, state);
+    return state;
   }
 }
 

@@ -8,7 +8,6 @@
 import { printLabels } from "../../lib/labels/labels.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import { DAY_MS, getIndexVersion, type Schema } from "../../model/schema.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
@@ -147,7 +146,7 @@ class SeriesCollector {
 
   add(stream: TenantSeries): void {
     const key = seriesKey(stream);
-    const existing = getOrInsert(this.#streams, key, () => ({ stream, chunks: new Map() }));
+    const existing = this.#streams.getOrInsertComputed(key, () => ({ stream, chunks: new Map() }));
     for (const ref of stream.chunks) existing.chunks.set(chunkId(ref), ref);
   }
 

@@ -7,7 +7,6 @@
 import { DistinctCount } from "../../lib/text/distinct-count.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import type { ChunkStore } from "../store/chunks/chunk-store.ts";
 import type { IndexReader } from "../tsdb/reader.ts";
@@ -200,7 +199,7 @@ class StatsCollector {
   }
 
   #getTenantSum(tenant: string): TenantSum {
-    return getOrInsert(this.#tenants, tenant, () => {
+    return this.#tenants.getOrInsertComputed(tenant, () => {
       const totals = { chunks: 0, lines: 0, bytes: 0 };
       const times = { fromMs: Number.POSITIVE_INFINITY, throughMs: Number.NEGATIVE_INFINITY };
       return { ...totals, ...times, streams: new DistinctCount(), labels: new Map() };
@@ -209,7 +208,7 @@ class StatsCollector {
 }
 
 function getValueCounter({ labels }: TenantSum, name: string): DistinctCount {
-  return getOrInsert(labels, name, () => new DistinctCount());
+  return labels.getOrInsertComputed(name, () => new DistinctCount());
 }
 
 function addChunk(sum: ChunkTotals, { kb, entries }: ChunkRef): void {

@@ -5,7 +5,6 @@
  */
 import { toDataView } from "../../lib/bytes/copy.ts";
 import type { Block } from "../../model/block.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { JsonShape, LogfmtShape } from "../../ports/chunk-index.ts";
 import { JsonShapes } from "./json-shapes.ts";
 import { getLineKernel, type LineKernel } from "./line-kernel.ts";
@@ -77,7 +76,7 @@ export class LineParser {
 
   /** Appends the rows [first, end) of a stored row group. */
   copyRows(source: ParsedLines, first: number, end: number): void {
-    const copiers = getOrInsert(this.#copiers, source, () => [
+    const copiers = this.#copiers.getOrInsertComputed(source, () => [
       this.terms.createCopier(source.terms),
       this.json.createCopier(source.json),
       this.logfmt.createCopier(source.logfmt),

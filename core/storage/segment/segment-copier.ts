@@ -8,7 +8,6 @@
 
 import { IntList } from "../../lib/bytes/int-list.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import { type Codes, type Column, readCode, type Timestamps } from "../../ports/chunk-index.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import { joinPlanes, sumPlanes } from "./byte-planes.ts";
@@ -94,7 +93,7 @@ export class SegmentCopier {
     const number = chunks.group[position]!;
     if (!(chunks.rows[position]! > 0) || !directory.groups[number]?.isCopyable)
       throw new Corrupt("the segment has no copy of the chunk");
-    const group = await getOrInsert(this.#groups, number, () =>
+    const group = await this.#groups.getOrInsertComputed(number, () =>
       this.#unpack(directory.groups[number]!),
     );
     if (isLastOfGroup) this.#groups.delete(number);

@@ -10,7 +10,6 @@
 
 import { IntList } from "../../lib/bytes/int-list.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { Codes, Shapes } from "../../ports/chunk-index.ts";
 import { joinPlanes, splitPlanes } from "./byte-planes.ts";
 import { unknownColumn } from "./column.ts";
@@ -161,8 +160,7 @@ export class ShapesBuilder<Shape extends AnyShape> {
     const valueCopiers = new Map<number, ValueCopier>();
     // In a stored segment, an array may lack a column.
     const getValueCopier = (sourceField: number, column: ColumnBuilder) =>
-      getOrInsert(
-        valueCopiers,
+      valueCopiers.getOrInsertComputed(
         sourceField,
         () => new ValueCopier(source.dictionaries[sourceField] ?? unknownColumn(0), column),
       );

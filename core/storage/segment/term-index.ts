@@ -13,7 +13,6 @@ import { isDigit, isLetter } from "../../lib/bytes/ascii.ts";
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { lowerBound } from "../../lib/bytes/lower-bound.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { IndexAccess, RowMatch, RowSet } from "../../ports/chunk-index.ts";
 import { CLASSES, NON_HEX } from "./byte-classes.ts";
 import { PLANES, sumPlanes } from "./byte-planes.ts";
@@ -225,7 +224,7 @@ export class StoredPostings {
     const createOffsetSet = () => new Set<number>();
     for (const address of addresses) {
       const page = Math.floor(address / PAGE_BYTES);
-      getOrInsert(offsetsByPage, page, createOffsetSet).add(address % PAGE_BYTES);
+      offsetsByPage.getOrInsertComputed(page, createOffsetSet).add(address % PAGE_BYTES);
     }
     const bitmap = newBitmap(rows);
     await Promise.all(

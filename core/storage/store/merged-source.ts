@@ -3,7 +3,6 @@
 import { hashLabels } from "../../lib/labels/stream-interner.ts";
 import { distinctStreams, numbersByLabels } from "../../lib/labels/stream-numbers.ts";
 import type { StreamId } from "../../model/block.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { LogSource, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
 import { mergeSortedStrings } from "../tsdb/strings.ts";
 
@@ -48,7 +47,7 @@ function addVolumes(a: StreamVolume, b: StreamVolume): StreamVolume {
 function numbersByHash(lists: readonly (readonly StreamId[])[]): number[][] {
   const numbers = new Map<bigint, number>();
   return lists.map((list) =>
-    list.map((stream) => getOrInsert(numbers, hashLabels(stream), () => numbers.size)),
+    list.map((stream) => numbers.getOrInsertComputed(hashLabels(stream), () => numbers.size)),
   );
 }
 

@@ -14,7 +14,6 @@ import { decodeSymbols } from "../../lib/bytes/symbols.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { getOrInsert } from "../../model/maps.ts";
 import type { RowRange } from "../../model/row-range.ts";
 
 /** Writes the streams of one record. */
@@ -61,7 +60,7 @@ class MetadataWriter {
 
   useSymbols(symbols: readonly string[]): void {
     const create = () => new Int32Array(2 * symbols.length + 2);
-    this.#bounds = getOrInsert(this.#boundsBySymbols, symbols, create);
+    this.#bounds = this.#boundsBySymbols.getOrInsertComputed(symbols, create);
   }
 
   write(out: ByteWriter, { symbols, pairStarts, pairs }: MetadataColumn, row: number): void {

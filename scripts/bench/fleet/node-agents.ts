@@ -2,7 +2,6 @@
  * Generates the pushes of a Kubernetes cluster: each node's agent sends one batch a second, with a
  * line or two for dozens of streams. The streams' rates follow Zipf's law, and pods are replaced.
  */
-import { getOrInsert } from "../../../core/model/maps.ts";
 import { mean, sum } from "../../harness/statistics.ts";
 import { CorpusRandom } from "../corpus-random.ts";
 import { encodePushes, type PushBody } from "./pushes.ts";
@@ -104,7 +103,7 @@ export class NodeAgents {
     for (const item of containers) item.linesPerSecond *= (size.gbPerDay * 1e9) / 86_400 / bytes;
     const byNode = new Map<number, Container[]>();
     containers.forEach((item, rank) => {
-      getOrInsert(byNode, rank % NODES, () => []).push(item);
+      byNode.getOrInsertComputed(rank % NODES, () => []).push(item);
     });
     this.#containersByNode = [...byNode.values()];
   }

@@ -2,7 +2,6 @@
 import { WIRE } from "../../../core/lib/bytes/proto.ts";
 import { ByteWriter } from "../../../core/lib/bytes/writer.ts";
 import { snappyEncodeBlock } from "../../../core/lib/compress/snappy.ts";
-import { getOrInsert } from "../../../core/model/maps.ts";
 import type { Entry } from "./workload.ts";
 
 /** Promtail's default batch size. */
@@ -43,7 +42,7 @@ export function* encodePushes(entries: Iterable<Entry>, maxLines = Infinity): Ge
       writeString(part, 2, metadata[name]!);
       moveField(part, entry, 3);
     }
-    const stream = getOrInsert(streams, labels, () => new ByteWriter());
+    const stream = streams.getOrInsertComputed(labels, () => new ByteWriter());
     if (stream.size === 0) writeString(stream, 1, labels);
     size += entry.size;
     moveField(entry, stream, 2);

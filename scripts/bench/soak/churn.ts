@@ -11,7 +11,6 @@
  * It passes if the heap and the holders are level and the process stays within its memory limit.
  */
 import assert from "node:assert/strict";
-import { getOrInsert } from "../../../core/model/maps.ts";
 import { expectOk, push, requestApi, runQuery } from "../../harness/api.ts";
 import { defineScenario } from "../../harness/scenario.ts";
 import { corpus } from "../corpus.ts";
@@ -52,7 +51,9 @@ export const scenario = defineScenario("churn", FLAGS, async (testbed, { minutes
       const { labels, line } = lines.next().value;
       const stream = { ...labels, pod: `${labels.pod}-${generation}` };
       const timestamp = `${nowMs}${String(index).padStart(6, "0")}`;
-      getOrInsert(streams, labels, () => ({ stream, values: [] })).values.push([timestamp, line]);
+      streams
+        .getOrInsertComputed(labels, () => ({ stream, values: [] }))
+        .values.push([timestamp, line]);
     }
     await expectOk(push(url, [...streams.values()]));
   }

@@ -1,7 +1,6 @@
 /** Samples a server's memory from outside during a soak, and judges whether it is level. */
 
 import type { TestCluster } from "../../../cmd/testing/cluster.ts";
-import { getOrInsert } from "../../../core/model/maps.ts";
 import { readGauge, readHolders } from "../../harness/api.ts";
 import { memoryBytes } from "../../harness/processes.ts";
 import { mean, median, quantile } from "../../harness/statistics.ts";
@@ -27,7 +26,7 @@ export async function sampleMemory(
   const samples: MemorySamples = new Map();
   const url = server.url("all");
   const record = (name: string, bytes: number) =>
-    getOrInsert(samples, name, () => []).push(bytes / MIB);
+    samples.getOrInsertComputed(name, () => []).push(bytes / MIB);
   const scrape = async () => {
     record("heap", await readGauge(url, "go_memstats_heap_inuse_bytes"));
     for (const [holder, bytes] of await readHolders(url, AbortSignal.timeout(SCRAPE_TIMEOUT_MS)))

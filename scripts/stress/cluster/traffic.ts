@@ -1,6 +1,5 @@
 /** Pushes numbered lines to a cluster without pause, and checks queries against their ledger. */
 import assert from "node:assert/strict";
-import { getOrInsert } from "../../../core/model/maps.ts";
 import type { ResultRow } from "../../harness/api.ts";
 import { Ledger } from "../../harness/ledger.ts";
 
@@ -171,6 +170,6 @@ export class Traffic {
     const example = message.slice(0, 300);
     // Messages that differ only in addresses, times and numbers are counted together.
     const key = outcome + example.replaceAll(/\d+/g, "");
-    getOrInsert(this.#tally, key, () => ({ outcome, count: 0, example })).count++;
+    this.#tally.getOrInsertComputed(key, () => ({ outcome, count: 0, example })).count++;
   }
 }

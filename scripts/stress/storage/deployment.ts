@@ -8,7 +8,6 @@ import type { Ingester } from "../../../core/ingest/ingester/ingester.ts";
 import type { IngesterLifecycle } from "../../../core/ingest/ingester/lifecycle.ts";
 import { DEFAULT_LIMITS } from "../../../core/model/default-limits.ts";
 import type { Limits, LimitsProvider } from "../../../core/model/limits.ts";
-import { getOrInsert } from "../../../core/model/maps.ts";
 import type { Schema } from "../../../core/model/schema.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
 import { msToNs } from "../../../core/model/time.ts";
@@ -147,8 +146,7 @@ function createLimits(
   return {
     forTenant(tenant) {
       const retentionPeriodMs = overrides.get(tenant) ?? retention?.periodMs ?? 0;
-      return getOrInsert(
-        byPeriod,
+      return byPeriod.getOrInsertComputed(
         retentionPeriodMs,
         (): Limits => ({ ...DEFAULT_LIMITS, retentionPeriodMs, deletionMode: "filter-and-delete" }),
       );

@@ -5,7 +5,6 @@
  */
 
 import { isObject, type JsonObject } from "../../../lib/log-format/line-fields.ts";
-import { getOrInsert } from "../../../model/maps.ts";
 
 /** Returns a column or a JSON field as text, or undefined if the record lacks it. */
 export type FieldReader = (name: string) => string | undefined;
@@ -168,9 +167,9 @@ const columnsByHeader = new WeakMap<readonly string[], Map<string, number>>();
 export function findColumn(names: readonly string[], name: string): number {
   if (!columnsByHeader.has(names)) columnsByHeader.set(names, new Map());
   const simplify = (text: string) => text.toLowerCase().replace(/[ _]/g, "");
-  return getOrInsert(columnsByHeader.get(names)!, name, () =>
-    names.map(simplify).indexOf(simplify(name)),
-  );
+  return columnsByHeader
+    .get(names)!
+    .getOrInsertComputed(name, () => names.map(simplify).indexOf(simplify(name)));
 }
 
 export function createCellReader(names: readonly string[], cells: readonly string[]): FieldReader {

@@ -6,7 +6,6 @@ import { Random } from "../../../lib/bytes/random.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
 import { compareBigInts } from "../../../model/bigints.ts";
 import type { StreamBlock, StreamId } from "../../../model/block.ts";
-import { getOrInsert } from "../../../model/maps.ts";
 import { msToNs } from "../../../model/time.ts";
 import { deriveStoredSpan, type Span, type StoredSpan } from "../../../ports/log-source.ts";
 import type { ListedSpan } from "../spans/scan-request.ts";
@@ -84,7 +83,7 @@ export class BlockSelection {
       (await span.open()).filter(({ minTime, maxTime, rows }) => {
         const chance = Math.min(spanChance, this.#chooseChance({ minTime, maxTime }, rows));
         if (!picker.pick(chance / spanChance)) return false;
-        getOrInsert(this.#chances, fingerprint, () => []).push({ minTime, maxTime, chance });
+        this.#chances.getOrInsertComputed(fingerprint, () => []).push({ minTime, maxTime, chance });
         return true;
       });
     return deriveStoredSpan(span, { open });

@@ -9,7 +9,6 @@
  */
 import { ReaderLost } from "../../../model/errors.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
-import { getOrInsert } from "../../../model/maps.ts";
 import { NS_PER_MS } from "../../../model/time.ts";
 import type {
   RemoteReader,
@@ -73,7 +72,9 @@ export class Pushdown {
   }
 
   #addWindow({ reader, stream }: NonNullable<RemoteSpan["pushdown"]>, { low, high }: ScanBounds) {
-    getOrInsert(this.#windows, reader, () => []).push({ stream, minTime: low, maxTime: high });
+    this.#windows
+      .getOrInsertComputed(reader, () => [])
+      .push({ stream, minTime: low, maxTime: high });
   }
 
   /** Starts the partial aggregation of the claimed windows on all readers concurrently. */

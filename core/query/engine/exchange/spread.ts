@@ -14,7 +14,6 @@ import { hashText } from "../../../logql/stages/decode-text.ts";
 import type { StreamId } from "../../../model/block.ts";
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
-import { getOrInsert } from "../../../model/maps.ts";
 import type { StoredSpan } from "../../../ports/log-source.ts";
 import { mix } from "../../../storage/segment/hash.ts";
 import type { PartialResult } from "../operators/partial-aggregate.ts";
@@ -105,7 +104,7 @@ export class Spread {
         if (!isApart || span.kind !== "stored" || span.listRefs === undefined) return true;
         const id = placement.find(ordered);
         if (!callable.has(id)) return true;
-        getOrInsert(shares, id, () => []).push({ stream, spans: [ordered] });
+        shares.getOrInsertComputed(id, () => []).push({ stream, spans: [ordered] });
         return false;
       });
       return { stream, spans: kept };
@@ -178,7 +177,9 @@ class Placement {
   find({ span, chunk }: OrderedSpan): string {
     const place = this.#isByChunk ? undefined : chunk?.group.place;
     if (place === undefined) return this.#rank((span as StoredSpan).chunk.ref.checksum)[0]!;
-    const ranking = getOrInsert(this.#rankings, place.segment, () => this.#rank(place.segment));
+    const ranking = this.#rankings.getOrInsertComputed(place.segment, () =>
+      this.#rank(place.segment),
+    );
     const stripeGroups = Math.ceil(place.count / (STRIPES_PER_QUERIER * ranking.length));
     return ranking[Math.floor(place.index / stripeGroups) % ranking.length]!;
   }

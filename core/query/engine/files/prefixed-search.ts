@@ -12,7 +12,6 @@ import { compilePipeline } from "../../../logql/stages/pipeline.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import type { Stage } from "../../../logql/syntax/ast-stages.ts";
 import type { StreamId } from "../../../model/block.ts";
-import { getOrInsert } from "../../../model/maps.ts";
 import { planLogScan } from "../plan/physical.ts";
 import { ONE_GROUP } from "../plan/scans.ts";
 import { ParallelSelector, type ParallelSelectorOptions } from "./parallel-selector.ts";
@@ -101,7 +100,7 @@ function createSelectorWithJson(log: LogExpr, options: ParallelSelectorOptions):
     async select(text: Uint8Array, bounds: LineBounds, stream: StreamId) {
       await leading.select(text, bounds, stream);
       const create = () => createRecordSelector(leading.log, undefined, stream);
-      getOrInsert(byFields, stream, create)?.(text, bounds);
+      byFields.getOrInsertComputed(stream, create)?.(text, bounds);
       const { starts, ends, count } = bounds;
       const block = { rows: count, times: new BigInt64Array(count), text, starts, ends };
       bounds.keep(pipeline.forStream(stream).run(block, { first: 0, end: count }).rows);

@@ -12,7 +12,6 @@
 import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
 import type { StreamId } from "../../../model/block.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
-import { getOrInsert } from "../../../model/maps.ts";
 import { withoutNotes } from "../../../model/warnings.ts";
 import { readsClock } from "../plan/label-usage.ts";
 import { treeKey } from "../plan/scans.ts";
@@ -119,7 +118,7 @@ function detachStreams<T extends TimedRow>(rows: readonly T[]): T[] {
     const { stream } = row;
     if (stream.ownsLabels) return row;
     const copy = () => ({ labels: stream.labels, fingerprint: stream.fingerprint });
-    return { ...row, stream: getOrInsert(copies, stream, copy) };
+    return { ...row, stream: copies.getOrInsertComputed(stream, copy) };
   });
 }
 

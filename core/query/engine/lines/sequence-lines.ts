@@ -8,7 +8,6 @@ import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.t
 import type { MatchedRows } from "../../../logql/stages/matched-rows.ts";
 import type { RowRange } from "../../../logql/stages/stage-runner.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
-import { getOrInsert } from "../../../model/maps.ts";
 import type { ContextSize } from "../../../ports/query-service.ts";
 import { LinePipeline } from "../operators/pipeline.ts";
 import type { Sequence, SequenceBlock } from "../spans/scan-request.ts";
@@ -77,7 +76,7 @@ async function* readMatches(
   // A block can carry its own query in `log`, which replaces the main pipeline for that block.
   const replacements = new Map<LogExpr, LinePipeline>();
   const getPipeline = ({ log }: SequenceBlock) =>
-    log ? getOrInsert(replacements, log, () => new LinePipeline(log, context)) : pipeline;
+    log ? replacements.getOrInsertComputed(log, () => new LinePipeline(log, context)) : pipeline;
   for await (const input of blocks) {
     const found = await getPipeline(input).run(input);
     const all = materialize(found, input);

@@ -8,7 +8,6 @@ import { numbersByValue } from "../../../lib/labels/stream-numbers.ts";
 import { LimitExceeded } from "../../../model/errors.ts";
 import type { Label, Labels } from "../../../model/labels.ts";
 import type { Limits } from "../../../model/limits.ts";
-import { getOrInsert } from "../../../model/maps.ts";
 import { ALL_LABEL } from "../../../model/matcher.ts";
 import type { QueryResult } from "../../../model/result.ts";
 import { DAY_MS } from "../../../model/schema.ts";
@@ -101,7 +100,7 @@ export async function computeVolume(
     const volumes = await readVolumes({ start: stepStart, end: through, wholeKb }, sumsBy);
     for (const sum of findLargestSums(volumes, request, limits)) {
       const empty = () => ({ labels: sum.labels, times: [], values: [] });
-      const points = getOrInsert(series, printLabels(sum.labels), empty);
+      const points = series.getOrInsertComputed(printLabels(sum.labels), empty);
       points.times.push(nsToMs(request.atStepEnd ? through : stepStart));
       points.values.push(Math.round(sum.bytes));
     }
@@ -241,9 +240,9 @@ function createGroupIdLookup(
   // is -1.
   const extend = (set: number, label: Label) => {
     if (!isGroupingLabel(label)) return set;
-    const values = getOrInsert(names, label[0], () => new Map());
-    const labelId = getOrInsert(values, label[1], () => labelCount++);
-    return getOrInsert(sets, set * MAX_DISTINCT_LABELS + labelId, () => sets.size);
+    const values = names.getOrInsertComputed(label[0], () => new Map());
+    const labelId = values.getOrInsertComputed(label[1], () => labelCount++);
+    return sets.getOrInsertComputed(set * MAX_DISTINCT_LABELS + labelId, () => sets.size);
   };
   return (labels) => labels.reduce(extend, -1);
 }

@@ -7,7 +7,6 @@ import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.t
 import { Heap } from "../../../lib/spill/heap.ts";
 import { DistinctCount } from "../../../lib/text/distinct-count.ts";
 import type { Labels } from "../../../model/labels.ts";
-import { getOrInsert } from "../../../model/maps.ts";
 import {
   type CountSeries,
   FIELD_SOURCES,
@@ -154,7 +153,7 @@ export class LevelTally {
   }
 
   add(timeMs: number, level: string, value: string, lines: number): void {
-    const { steps } = getOrInsert(this.#series, `${level} ${value}`, () => {
+    const { steps } = this.#series.getOrInsertComputed(`${level} ${value}`, () => {
       this.#budget.reserve(GROUP_BYTES + 2 * value.length);
       return { value, level, steps: new Map() };
     });

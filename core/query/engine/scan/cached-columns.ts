@@ -3,7 +3,6 @@
  * row without a value may lack the field or may never have been searched for it, so the entry also
  * tracks which rows were searched for which columns.
  */
-import { getOrInsert } from "../../../model/maps.ts";
 import { type Column, UNKNOWN } from "../../../ports/chunk-index.ts";
 import { newBitmap } from "../../../storage/segment/row-set.ts";
 import { MAX_OTHER_NAMES } from "../operators/text/column-selector.ts";
@@ -54,7 +53,7 @@ export class CachedColumns {
   add(packed: PackedColumns, names: readonly string[], first: number, rows: Uint32Array): void {
     const { outcomes } = this;
     const bitmaps = names.map((name) =>
-      getOrInsert(this.#rowsByName, name, () => newBitmap(outcomes.length)),
+      this.#rowsByName.getOrInsertComputed(name, () => newBitmap(outcomes.length)),
     );
     if (packed.omitted !== undefined && this.#omitted.size <= MAX_OTHER_NAMES) {
       for (const name of packed.omitted) this.#omitted.add(name);

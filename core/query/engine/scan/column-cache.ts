@@ -13,7 +13,6 @@ import type { CacheRegion } from "../../../lib/cache/cache.ts";
 import { forEachConcurrent } from "../../../lib/concurrency/for-each-concurrent.ts";
 import type { Semaphore } from "../../../lib/concurrency/semaphore.ts";
 import { unlessAborted } from "../../../lib/concurrency/unless-aborted.ts";
-import { getOrInsert } from "../../../model/maps.ts";
 import { addStats } from "../../../model/stats.ts";
 import type { IndexedChunk, IndexedRows, RowGroup } from "../../../ports/chunk-index.ts";
 import type { PartRun, RowSelection, SpanData } from "../../../ports/log-source.ts";
@@ -120,7 +119,7 @@ export class ColumnLoader {
     const entryLists = requests.map(({ group }) =>
       this.#readSteps.map((step) => {
         const name = getEntryName(group, step);
-        return getOrInsert(entries, name, () => this.#getEntry(name, group));
+        return entries.getOrInsertComputed(name, () => this.#getEntry(name, group));
       }),
     );
     // A query takes all its entries at once, so two never wait for each other.
@@ -281,7 +280,7 @@ function addPieces(
     if (missing.length === 0) continue;
     const parts = listParts(target);
     if (parts === undefined)
-      getOrInsert(pieces, target, () => []).push({ run, rows: missing, found });
+      pieces.getOrInsertComputed(target, () => []).push({ run, rows: missing, found });
     // The chunks of a run are fetched one by one.
     for (const { span, chunk } of parts ?? []) {
       const first = lowerBound(missing, chunk.firstRow, 0, missing.length);

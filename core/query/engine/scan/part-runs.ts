@@ -4,7 +4,7 @@
  */
 
 import { lowerBound } from "../../../lib/bytes/lower-bound.ts";
-import { cacheLast, getOrInsert } from "../../../model/maps.ts";
+import { cacheLast } from "../../../model/maps.ts";
 import { nsToMsCeil } from "../../../model/time.ts";
 import type { IndexAccess, RowSet } from "../../../ports/chunk-index.ts";
 import type { IndexedGroup, MemorySpan, PartRun } from "../../../ports/log-source.ts";
@@ -43,7 +43,7 @@ export class PartTargets {
   add(target: ScanTarget, { indexed, minTime, maxTime }: MemorySpan): void {
     const { groups, key, firstIndexedPart } = indexed!;
     const { low, high } = target.extent ?? this.#timeRange;
-    const { targets, numbers } = getOrInsert(this.#byListing, groups, createTable);
+    const { targets, numbers } = this.#byListing.getOrInsertComputed(groups, createTable);
     targets.push(target);
     // The groups have no row of the chunk outside its span.
     const firstMs = low <= minTime ? Number.NEGATIVE_INFINITY : this.#toFirstMs(low);

@@ -12,7 +12,6 @@ import { labelsEqual } from "../../../lib/labels/labels.ts";
 import { compareBigInts, maxBigInt, minBigInt } from "../../../model/bigints.ts";
 import type { Block, StreamId } from "../../../model/block.ts";
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
-import { getOrInsert } from "../../../model/maps.ts";
 import { msToNs, nsToMs, nsToMsCeil } from "../../../model/time.ts";
 import type { IndexedChunk } from "../../../ports/chunk-index.ts";
 import type {
@@ -137,7 +136,7 @@ export function listSpans(sources: readonly (readonly StreamSpans[])[]): SourceS
         }
         all.push({ stream, span, age: all.length, chunk: undefined });
         if (span.storedAs !== undefined)
-          getOrInsert(inMemory, span.storedAs.checksum | 0, () => []).push(all.at(-1)!);
+          inMemory.getOrInsertComputed(span.storedAs.checksum | 0, () => []).push(all.at(-1)!);
       }
     }
   }

@@ -14,7 +14,6 @@ import { computeUnroundedVolume } from "../../../ingest/ingester/exact-volume.ts
 import type { Ingester } from "../../../ingest/ingester/ingester.ts";
 import { toObject } from "../../../lib/labels/labels.ts";
 import { distinctStreams } from "../../../lib/labels/stream-numbers.ts";
-import { getOrInsert } from "../../../model/maps.ts";
 import type { LogSource, Select } from "../../../ports/log-source.ts";
 import type { RpcHandlers, ServerCallContext } from "../../../ports/rpc.ts";
 import {
@@ -86,7 +85,8 @@ export function serveIngesterMetadata(
     ...handleUnary(QUERIER.detectedLabels, async ({ query, ...bounds }, call) => {
       const values = new Map<string, Set<string>>();
       for (const { labels } of await inMemory.series(toSelect(query, bounds, call))) {
-        for (const [name, value] of labels) getOrInsert(values, name, () => new Set()).add(value);
+        for (const [name, value] of labels)
+          values.getOrInsertComputed(name, () => new Set()).add(value);
       }
       const labels = [...values].map(
         ([name, distinctValues]) => [name, { values: [...distinctValues] }] as const,

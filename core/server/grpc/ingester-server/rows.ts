@@ -18,7 +18,6 @@ import { printLabels } from "../../../lib/labels/labels.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
 import type { Block, StreamId } from "../../../model/block.ts";
-import { getOrInsert } from "../../../model/maps.ts";
 import type { PushStream } from "../../../model/push.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import type { BlockHandle, Select, Span, StreamSpans } from "../../../ports/log-source.ts";
@@ -95,7 +94,7 @@ export async function narrowByIndex(
   await index.run(targets, { low: from, high: through - 1n });
   const narrowed = new Map<StreamId, Span[]>();
   for (const { stream, span } of targets)
-    if (span !== undefined) getOrInsert(narrowed, stream, () => []).push(span);
+    if (span !== undefined) narrowed.getOrInsertComputed(stream, () => []).push(span);
   return Array.from(narrowed, ([stream, spans]) => ({ stream, spans }));
 }
 

@@ -13,7 +13,6 @@ import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
 import type { Block, StreamBlock, StreamId } from "../../../model/block.ts";
 import { type BlockRow, buildBlock, readRowMetadata } from "../../../model/build-block.ts";
-import { getOrInsert } from "../../../model/maps.ts";
 import type { PushStream } from "../../../model/push.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import type { Select, Span, StreamSpans, StreamWindow } from "../../../ports/log-source.ts";
@@ -96,7 +95,7 @@ export class SnapshotLines {
     const byStream = new Map<StreamId, PageRow[]>();
     if (this.#scan.direction === "backward") rows.reverse();
     for (const row of rows)
-      if (row.time !== end?.time) getOrInsert(byStream, row.stream, () => []).push(row);
+      if (row.time !== end?.time) byStream.getOrInsertComputed(row.stream, () => []).push(row);
     const byPosition = new Map<number, PageRow[]>();
     for (let index = 0; byStream.size > 0 && index < windows.length; index++) {
       const { stream } = streams[index]!;

@@ -21,7 +21,6 @@ import { waitAtMost } from "../../../lib/concurrency/timeout.ts";
 import { compileSelectors } from "../../../lib/labels/label-policy.ts";
 import { printMatchers } from "../../../lib/labels/matcher.ts";
 import type { Selector } from "../../../model/label-policy.ts";
-import { getOrInsert } from "../../../model/maps.ts";
 import { msToNs } from "../../../model/time.ts";
 import type { PatternSource } from "../../../ports/patterns.ts";
 import type { Ring } from "../../../ports/ring.ts";
@@ -140,7 +139,7 @@ async function readSums(messages: AsyncIterable<Message>, stepMs: number): Promi
         sum.steps.set(time, (sum.steps.get(time) ?? 0) + value);
         sum.total += value;
       }
-      if (sum.total > 0) getOrInsert(streams, labels, () => []).push(sum);
+      if (sum.total > 0) streams.getOrInsertComputed(labels, () => []).push(sum);
     }
   }
   return streams;

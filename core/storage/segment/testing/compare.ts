@@ -9,7 +9,6 @@ import { nestedLabelName } from "../../../logql/stages/sanitize.ts";
 import { blockOf, streamOf, type TestEntry } from "../../../logql/stages/testing/blocks.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import { parseQuery } from "../../../logql/syntax/parse.ts";
-import { getOrInsert } from "../../../model/maps.ts";
 import {
   ABSENT,
   type Column,
@@ -54,7 +53,7 @@ export async function compareFields(group: RowGroup, entries: readonly TestEntry
   const counts = { json: 0, logfmt: 0, known: 0, unknown: 0 };
   const columns = new Map<number, Promise<Column>>();
   const readColumn = (column: number) =>
-    getOrInsert(columns, column, () => group.field(column, access));
+    columns.getOrInsertComputed(column, () => group.field(column, access));
   const compare = async (
     row: number,
     fields: readonly { name: string; column: number }[],

@@ -9,7 +9,6 @@ import { crc32c } from "../../../lib/bytes/crc32c.ts";
 import { type CacheRegion, MemoryCache } from "../../../lib/cache/cache.ts";
 import { Corrupt, StoreUnreachable } from "../../../model/errors.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
-import { getOrInsert } from "../../../model/maps.ts";
 import { periodAt, type Schema, type SchemaVersion } from "../../../model/schema.ts";
 import type { ScanStats } from "../../../model/stats.ts";
 import type { IndexAccess } from "../../../ports/chunk-index.ts";
@@ -299,7 +298,9 @@ export class ChunkStore {
 
   #namingsToTry(location: ChunkLocation): readonly Naming[] {
     const native = this.#nativeNaming(location);
-    return getOrInsert(this.#namingOrders, native.schema, () => moveToFront(native, NAMINGS));
+    return this.#namingOrders.getOrInsertComputed(native.schema, () =>
+      moveToFront(native, NAMINGS),
+    );
   }
 
   async #read(location: ChunkLocation, options: GetOptions, stats?: ScanStats) {

@@ -3,7 +3,6 @@
  * files the index type and version, and a chunk the key format.
  */
 
-import { getOrInsert } from "../../../model/maps.ts";
 import { DAY_MS, type Schema, type SchemaPeriod } from "../../../model/schema.ts";
 import { storedTenant } from "../../../model/tenant.ts";
 import { tableDays, tableNumber, tenantMatcher } from "../../tsdb/table.ts";
@@ -41,7 +40,9 @@ export async function discoverSchema(bucket: Bucket): Promise<Schema> {
   const findPeriod = async (index: number): Promise<SchemaPeriod | undefined> => {
     const [number, table] = tables[index] ?? [];
     if (number === undefined || table === undefined) return undefined;
-    const period = await getOrInsert(found, index, () => inferTablePeriod(bucket, table, number));
+    const period = await found.getOrInsertComputed(index, () =>
+      inferTablePeriod(bucket, table, number),
+    );
     return period ?? (await findPeriod(index + 1));
   };
   const periods: SchemaPeriod[] = [];

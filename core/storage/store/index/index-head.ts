@@ -6,7 +6,6 @@
 import { labelsKey } from "../../../lib/labels/labels.ts";
 import { matchesAll } from "../../../lib/labels/matcher.ts";
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
-import { getOrInsert } from "../../../model/maps.ts";
 import { getIndexVersion } from "../../../model/schema.ts";
 import type { Tenant } from "../../../model/tenant.ts";
 import { overlaps } from "../../tsdb/chunk-list.ts";
@@ -32,14 +31,14 @@ export class IndexHead {
   readonly #uploading = new Set<HeadTable>();
 
   add(table: Table, { tenant, labels, fingerprint, ref }: IndexEntry): void {
-    const { tenants } = getOrInsert(this.#tables, table.name, () => ({
+    const { tenants } = this.#tables.getOrInsertComputed(table.name, () => ({
       table,
       tenants: new Map(),
     }));
-    const series = getOrInsert(tenants, tenant, () => new Map());
+    const series = tenants.getOrInsertComputed(tenant, () => new Map());
     const key = `${fingerprint} ${labelsKey(labels)}`;
     const stream = { labels, fingerprint };
-    getOrInsert(series, key, () => ({ stream, chunks: [] })).chunks.push(ref);
+    series.getOrInsertComputed(key, () => ({ stream, chunks: [] })).chunks.push(ref);
   }
 
   /** Returns the matching series. A stream appears once for each table that contains it. */

@@ -9,7 +9,6 @@
  * retention.
  */
 
-import { getOrInsert } from "../../../model/maps.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import { isBoltKey } from "../../tsdb/table.ts";
@@ -76,7 +75,7 @@ export class ReplacementTracker {
           (key) => (used.has(key) || previous.has(key)) && !isBoltKey(key),
         );
         if (keys.every(isCompacted)) this.#used.get(tenant)?.delete(table);
-        else getOrInsert(this.#used, tenant, () => new Map()).set(table, { keys, listedMs });
+        else this.#used.getOrInsertComputed(tenant, () => new Map()).set(table, { keys, listedMs });
       }
       return incomplete;
     };

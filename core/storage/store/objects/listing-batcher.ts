@@ -5,7 +5,6 @@
  * A shared listing is requested after all the calls that it answers, so it is as fresh as their
  * own would have been.
  */
-import { getOrInsert } from "../../../model/maps.ts";
 import type { Folders, ObjectInfo, ObjectStore } from "../../../ports/object-store.ts";
 
 /** Callers of one lookup arrive after different numbers of awaits. */
@@ -38,7 +37,7 @@ export class ListingBatcher {
     // This removes the last digit and the slash.
     const prefix = dayFolder.slice(0, -2);
     if (!/\d\d\/$/.test(dayFolder) || this.#largePrefixes.has(prefix)) return undefined;
-    const batch = getOrInsert(this.#batches, prefix, () => ({
+    const batch = this.#batches.getOrInsertComputed(prefix, () => ({
       folders: 0,
       listing: this.#send(prefix),
     }));

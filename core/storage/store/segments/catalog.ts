@@ -8,7 +8,6 @@ import type { CacheRegion, MemoryCache } from "../../../lib/cache/cache.ts";
 import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
 import { unlessAborted } from "../../../lib/concurrency/unless-aborted.ts";
 import { Corrupt, Unavailable } from "../../../model/errors.ts";
-import { getOrInsert } from "../../../model/maps.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import type { ChunkIndex, ChunkKey, IndexAccess } from "../../../ports/chunk-index.ts";
 import type { Clock } from "../../../ports/clock.ts";
@@ -118,7 +117,7 @@ export class SegmentCatalog implements ChunkIndex {
     if (!this.isEnabled) return results;
     const positionsByTenant = new Map<string, number[]>();
     for (const [position, { tenant }] of keys.entries())
-      getOrInsert(positionsByTenant, tenant, () => []).push(position);
+      positionsByTenant.getOrInsertComputed(tenant, () => []).push(position);
     let uncovered = 0;
     for (let [tenant, positions] of positionsByTenant) {
       await this.search({ tenant, stats, signal, purpose: "columns" }, (finder) => {

@@ -4,7 +4,6 @@
  * stays decoded from the first to the last chunk that is taken from it.
  */
 import { crc32c } from "../../../lib/bytes/crc32c.ts";
-import { getOrInsert } from "../../../model/maps.ts";
 import { isObjectRefused } from "../../objstore/failure.ts";
 import type { CopyInput } from "../../segment/builder.ts";
 import type { CopyableGroup } from "../../segment/reader.ts";
@@ -42,7 +41,7 @@ export class CopyPlan {
     for (const chunk of chunks) {
       if (chunk.copySource === undefined) continue;
       const { group, rows } = chunk.copySource;
-      const use = getOrInsert(uses, group, () => ({ rows: 0, last: chunk, isSeen: false }));
+      const use = uses.getOrInsertComputed(group, () => ({ rows: 0, last: chunk, isSeen: false }));
       use.rows += rows;
       use.last = chunk;
     }
@@ -74,7 +73,7 @@ export class CopyPlan {
     const { file } = chunk.copySource!;
     const isFirst = !this.#sources.has(file);
     const download = isFirst ? readWhole(file, storage) : undefined;
-    const source = getOrInsert(this.#sources, file, () => ({
+    const source = this.#sources.getOrInsertComputed(file, () => ({
       number: this.#sources.size,
       isIntact: download!.then((bytes) => bytes !== undefined),
     }));

@@ -17,7 +17,6 @@ import type { Scratch } from "../../../lib/spill/scratch.ts";
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
 import { Corrupt } from "../../../model/errors.ts";
 import type { Labels } from "../../../model/labels.ts";
-import { getOrInsert } from "../../../model/maps.ts";
 import { DAY_MS } from "../../../model/schema.ts";
 import type { CopyableGroup } from "../../segment/reader.ts";
 import type { ChunkLocation } from "../sink.ts";
@@ -289,7 +288,7 @@ async function assignChunks(
     // Segments come newest first, so the first one to list a chunk owns it.
     for (const { fingerprint, ref, rows, copyableGroup } of segment.chunks()) {
       const group = copyableGroup
-        ? getOrInsert(numbers, copyableGroup, () => state.groups.push(copyableGroup) - 1)
+        ? numbers.getOrInsertComputed(copyableGroup, () => state.groups.push(copyableGroup) - 1)
         : NONE;
       ownership.addListed({ fingerprint, ref }, { segment: segments.length - 1, group, rows });
     }

@@ -7,7 +7,6 @@
 import { toDataView } from "../../../lib/bytes/copy.ts";
 import { crc32c } from "../../../lib/bytes/crc32c.ts";
 import type { MemoryCache } from "../../../lib/cache/cache.ts";
-import { getOrInsert } from "../../../model/maps.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Logger } from "../../../ports/logger.ts";
 import type { Meter } from "../../../ports/meter.ts";
@@ -215,7 +214,7 @@ export class SegmentCache {
   }
 
   #getDay({ tenant, day }: Partition): CachedDay {
-    return getOrInsert(this.#days, partitionPrefix({ tenant, day }), () => ({
+    return this.#days.getOrInsertComputed(partitionPrefix({ tenant, day }), () => ({
       tenant,
       day,
       ranges: new Map(),
@@ -235,7 +234,9 @@ export class SegmentCache {
         const partition = { tenant, day: Number(day) };
         const range = { name, offset: Number(offset), end: Number(offset) + Number(size) };
         const key = partitionPrefix(partition) + segment;
-        getOrInsert(this.#getDay(partition).ranges, key, () => []).push(range);
+        this.#getDay(partition)
+          .ranges.getOrInsertComputed(key, () => [])
+          .push(range);
       }
     });
     return this.#loaded;

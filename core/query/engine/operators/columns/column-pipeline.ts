@@ -36,7 +36,6 @@ import { UnwrapValue } from "../../../../logql/stages/unwrap.ts";
 import type { StreamId } from "../../../../model/block.ts";
 import { LimitExceeded } from "../../../../model/errors.ts";
 import { FAST_PATHS } from "../../../../model/fast-paths.ts";
-import { getOrInsert } from "../../../../model/maps.ts";
 import {
   ABSENT,
   type Codes,
@@ -297,7 +296,9 @@ export class ColumnPipeline implements FieldReader {
         plans[code] = shapePlan;
         for (const { id, column } of shapePlan?.fields ?? []) {
           if (column >= 0)
-            getOrInsert(labelsByColumn, column, () => new Set()).add(this.#runner.names.text(id));
+            labelsByColumn
+              .getOrInsertComputed(column, () => new Set())
+              .add(this.#runner.names.text(id));
         }
         const text = printPlan(shapePlan);
         // Row groups share only the negative, special column numbers.

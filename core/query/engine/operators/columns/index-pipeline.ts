@@ -4,7 +4,6 @@ import { Pacer } from "../../../../lib/concurrency/pacer.ts";
 import { runStepsPaced } from "../../../../lib/concurrency/steps.ts";
 import type { PathStep } from "../../../../logql/stages/path-parser.ts";
 import { FAST_PATHS } from "../../../../model/fast-paths.ts";
-import { getOrInsert } from "../../../../model/maps.ts";
 import { type Column, readCode, type Shapes, UNKNOWN } from "../../../../ports/chunk-index.ts";
 import { hasName } from "../../plan/label-usage.ts";
 import { findSampleFilters } from "../../plan/row-filters.ts";
@@ -126,7 +125,7 @@ export class IndexPipeline {
   readonly #getArrayPath = (column: number, steps: readonly PathStep[]) => {
     if (getExtractKernel() === null) return undefined;
     const add = () => FIRST_ARRAY_PATH + this.#arrayPaths.push({ column, steps }) - 1;
-    return getOrInsert(this.#arrayPathNumbers, JSON.stringify([column, steps]), add);
+    return this.#arrayPathNumbers.getOrInsertComputed(JSON.stringify([column, steps]), add);
   };
 
   async #loadArrayPath(number: number, { group, rows }: ColumnBatch): Promise<Column> {

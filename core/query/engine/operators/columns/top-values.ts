@@ -15,7 +15,6 @@ import { Heap } from "../../../../lib/spill/heap.ts";
 import { decodeText } from "../../../../logql/stages/decode-text.ts";
 import { FAST_PATHS } from "../../../../model/fast-paths.ts";
 import type { Labels } from "../../../../model/labels.ts";
-import { getOrInsert } from "../../../../model/maps.ts";
 import { type Column, codeAt, type Timestamps } from "../../../../ports/chunk-index.ts";
 import type { Interner } from "../../../../storage/segment/interner.ts";
 import type { Ranking } from "../../plan/physical.ts";
@@ -70,7 +69,7 @@ function splitByPane({ rows, timestamps }: CountedBatch, edgesMs: Float64Array) 
     const low = (edgesMs[pane - 1] ?? -Infinity) - baseMs;
     end = skipRowsWithin(rows, start + 1, offsets, low, (edgesMs[pane] ?? Infinity) - baseMs);
     if (pane > 0 && pane < edgesMs.length)
-      getOrInsert(rangesByPane, pane, () => []).push(start, end);
+      rangesByPane.getOrInsertComputed(pane, () => []).push(start, end);
   }
   return rangesByPane;
 }

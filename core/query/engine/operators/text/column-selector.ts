@@ -14,7 +14,6 @@ import { decodeLogfmtKey, mayBeColouredKey } from "../../../../logql/stages/logf
 import type { PathStep } from "../../../../logql/stages/path-parser.ts";
 import { nestedLabelName, sanitizeName } from "../../../../logql/stages/sanitize.ts";
 import { ENTRY_KEY } from "../../../../logql/stages/unpack.ts";
-import { getOrInsert } from "../../../../model/maps.ts";
 import { ENTRY_COLUMN } from "../columns/parsers.ts";
 
 /** The parsers that use the scanners, with the options that change their columns. */
@@ -100,7 +99,7 @@ export class ColumnSelector implements KeySelector {
 
   #enter(name: string, action: number): number {
     if (this.#containers.length === MAX_CONTAINERS) return ACTION.reject;
-    const id = getOrInsert(this.#containerIds, name, () => this.#containers.push(name) - 1);
+    const id = this.#containerIds.getOrInsertComputed(name, () => this.#containers.push(name) - 1);
     return action | ((id * MAX_COLUMNS) << ID_SHIFT);
   }
 }

@@ -4,7 +4,6 @@
  * A reader that pauses takes a snapshot, since another query may add rows meanwhile.
  */
 import { toDataView } from "../../../../lib/bytes/copy.ts";
-import { getOrInsert } from "../../../../model/maps.ts";
 import { type Column, FIRST_VALUE, UNKNOWN } from "../../../../ports/chunk-index.ts";
 import { Interner } from "../../../../storage/segment/interner.ts";
 
@@ -41,7 +40,7 @@ export class ExtractedColumns {
   }
 
   getField(name: string): GrowingColumn {
-    return getOrInsert(this.fields, name, () => new GrowingColumn(this.outcomes.length));
+    return this.fields.getOrInsertComputed(name, () => new GrowingColumn(this.outcomes.length));
   }
 
   pack(): PackedColumns {

@@ -14,7 +14,6 @@ import type { LokiStage } from "../../../../logql/stages/reorder.ts";
 import { countsBytes } from "../../../../logql/syntax/ast.ts";
 import type { LineFilterStage, ParserStage } from "../../../../logql/syntax/ast-stages.ts";
 import { FAST_PATHS } from "../../../../model/fast-paths.ts";
-import { getOrInsert } from "../../../../model/maps.ts";
 import { ABSENT, type Column, FIRST_VALUE } from "../../../../ports/chunk-index.ts";
 import { hasName, labelUsage, type NameSet, passesAllRows } from "../../plan/label-usage.ts";
 import { ONE_GROUP, treeKey } from "../../plan/scans.ts";
@@ -266,7 +265,7 @@ export class TextPipeline {
         plan: (code) =>
           code < FIRST_VALUE
             ? undefined
-            : getOrInsert(plans, code, () => plan(code - FIRST_VALUE, found)),
+            : plans.getOrInsertComputed(code, () => plan(code - FIRST_VALUE, found)),
       };
     });
   }

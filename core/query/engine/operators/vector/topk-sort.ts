@@ -4,7 +4,6 @@
  */
 import { compareLabels, printLabels } from "../../../../lib/labels/labels.ts";
 import { Heap } from "../../../../lib/spill/heap.ts";
-import { getOrInsert } from "../../../../model/maps.ts";
 import type { AggregateNode } from "../../plan/nodes.ts";
 import { sortCooperatively } from "../cooperative-sort.ts";
 import { groupLabels } from "./aggregate.ts";
@@ -62,10 +61,10 @@ export async function* topSeries(
   const add = (series: Series) => {
     const { labels, steps, values } = series;
     const key = isUngrouped ? "" : printLabels(groupLabels(labels, grouping));
-    const heaps = getOrInsert(groups, key, createHeapsByStep);
+    const heaps = groups.getOrInsertComputed(key, createHeapsByStep);
     for (let index = 0; index < steps.length; index++) {
       const value = values[index]!;
-      const heap = getOrInsert(heaps, steps[index]!, createHeap);
+      const heap = heaps.getOrInsertComputed(steps[index]!, createHeap);
       const { items } = heap;
       // A full heap takes a sample only in exchange for a worse one.
       if (items.length < k) budget.reserve(SAMPLE_BYTES);
