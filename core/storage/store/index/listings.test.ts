@@ -201,3 +201,14 @@ test("a listing expires by elapsed time after the clock is set back", async () =
   await clock.advance(2 * MINUTE);
   assert.equal((await listings.get("index/t_1/")).keys.length, 2);
 });
+
+test("a clock that is set back does not make stored lines count as unflushed", async () => {
+  const { clock, store } = await setUp("index/t_1/a.tsdb");
+  const storedLineMs = clock.nowMs() - 90 * MINUTE;
+  const wrong = new MemberClock(clock);
+  const listings = new Listings({ objects: store, clock: wrong, flushCoverageMs: Infinity });
+  wrong.skewMs = -600 * MINUTE;
+  await listings.get("index/t_1/");
+  assert.equal(listings.isCovered(storedLineMs), false);
+  assert.equal(listings.isCovered(clock.nowMs() + 1), true);
+});

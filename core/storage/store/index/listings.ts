@@ -93,6 +93,8 @@ export class Listings {
   #expiredRequest = 0;
   /** The tick time of the latest start, expiry or upload. What was stored before needs the index. */
   #coveredSinceMs: number;
+  /** Added to a tick time, this gives the earliest date that the listed files' dates allow. */
+  #minEpochMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: ListingsOptions) {
     this.#options = options;
@@ -172,7 +174,9 @@ export class Listings {
   get coveredAfterMs(): number {
     const { clock, flushCoverageMs = 0 } = this.#options;
     if (flushCoverageMs === 0) return Infinity;
-    return clock.nowMs() - Math.min(flushCoverageMs, clock.ticksMs() - this.#coveredSinceMs);
+    // A clock that has been set back would take days of stored lines for recent ones.
+    const nowMs = Math.max(clock.nowMs(), this.#minEpochMs + clock.ticksMs());
+    return nowMs - Math.min(flushCoverageMs, clock.ticksMs() - this.#coveredSinceMs);
   }
 
   /** Adds a file that this process uploaded to the cached listings. */
@@ -281,6 +285,7 @@ export class Listings {
     const keys = new Set<string>();
     for (const { key, modifiedMs = 0 } of objects.filter(({ key }) => isIndexKey(key))) {
       keys.add(key);
+      this.#minEpochMs = Math.max(this.#minEpochMs, modifiedMs - clock.ticksMs());
       const uploadedMs = toTicksMs(clock, modifiedMs);
       this.#recentUploads.set(key, Math.max(uploadedMs, this.#recentUploads.get(key) ?? -Infinity));
     }
