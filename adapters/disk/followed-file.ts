@@ -4,7 +4,7 @@
  */
 import { readSync, statSync } from "node:fs";
 import { setTimeout } from "node:timers/promises";
-import { chooseEncoding, findLastLineEnd } from "../../core/lib/text/encoding.ts";
+import { chooseEncoding, findLastLineEnd, hasCrLineEnds } from "../../core/lib/text/encoding.ts";
 import type { ByteStream, LogFile } from "../../core/ports/log-file.ts";
 import { tryStat } from "./file-identity.ts";
 import { FileMoved, HEAD_BYTES, TailedFile, toUtf8 } from "./tailed-file.ts";
@@ -61,7 +61,8 @@ function findEndOfLines(file: TailedFile): number {
     const end = findLastLineEnd(file.readBytesAt(start, PIECE_BYTES), file.encoding);
     if (end > 0) return start + end;
   }
-  return 0;
+  // The reader of the existing lines rejects such a file. To wait for a newline would hide the cause.
+  return hasCrLineEnds(file.readBytesAt(0, PIECE_BYTES), file.encoding) ? file.size : 0;
 }
 
 class FollowStream implements ByteStream {

@@ -40,6 +40,9 @@ test("-stdin needs no configuration file, and fails when lines are rejected", ()
       "l1",
       "l2",
     ]);
+    const unsplit = await lokits(args, { stdin: "first\rsecond\r" });
+    assert.equal(unsplit.code, 1);
+    assert.match(unsplit.stderr, /CR alone/);
     server.respond = () => new Response("who?", { status: 401 });
     const { code, stderr } = await lokits(args, { stdin: "l3\n" });
     assert.equal(code, 1);

@@ -11,7 +11,7 @@ import { HEAD_BYTES, TAIL_BYTES } from "../../../adapters/disk/tailed-file.ts";
 import { FINISHED, formatRotatedSource } from "../../../core/agent/positions.ts";
 import { READ_BLOCK_BYTES } from "../../../core/agent/processor.ts";
 import { crc32c } from "../../../core/lib/bytes/crc32c.ts";
-import { findLastLineEnd } from "../../../core/lib/text/encoding.ts";
+import { CR_ALONE, findLastLineEnd, hasCrLineEnds } from "../../../core/lib/text/encoding.ts";
 import type { ByteStream } from "../../../core/ports/log-file.ts";
 import { errorMessage, type SourceDeps } from "../sources/source.ts";
 import { splitBlock } from "./block-lines.ts";
@@ -136,6 +136,7 @@ export class CompressedRotations {
         const start = text.offset;
         // Without a newline, this is the unterminated last line or a part of an overlong one.
         const block = upcomingBytes.subarray(0, completeBytes || upcomingBytes.length);
+        if (start === 0 && hasCrLineEnds(block, encoding)) throw new Error(CR_ALONE);
         const checksumsAt = text.snapshotChecksums();
         const reader = {
           source,

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
 import { appendFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
+import { gzipSync } from "node:zlib";
 import { until } from "../../../adapters/runtime/bun/testing/until.ts";
 import { withHarness } from "../testing/harness.ts";
 
@@ -170,4 +171,21 @@ test("the agent skips UTF-16 without a byte order mark until its encoding is nam
     assert.match((await runAgentOnce()).join(), /encoding: utf-16le/);
     await runAgentOnce({ scrape: "encoding: utf-16le" });
     await expectLines("first ü", "second");
+  }));
+
+test("a file whose lines end in CR alone is skipped with the remedy", () =>
+  withHarness(async ({ folder, runAgentOnce, expectLines }) => {
+    const progress = "1%\r".repeat(1000);
+    writeFileSync(`${folder}/a.log`, "first\rsecond\r");
+    writeFileSync(`${folder}/b.log`, "\ufefffirst\rsecond", "utf16le");
+    writeFileSync(`${folder}/c.log`, "long\r".repeat(1 << 20));
+    writeFileSync(`${folder}/d.log.gz`, gzipSync("first\rsecond\r"));
+    writeFileSync(`${folder}/e.log`, `${progress}done\nnext\rbar`);
+    const scrape = "decompression: {enabled: true, initial_delay: 0s}";
+    const messages = await runAgentOnce({ path: "*.log*", scrape });
+    assert.deepEqual(
+      messages.map((text) => /CR alone.*tr /.test(text) && /\w\.log/.exec(text)?.[0]).toSorted(),
+      ["a.log", "b.log", "c.log", "d.log"],
+    );
+    await expectLines(`${progress}done`, "next\rbar");
   }));

@@ -10,6 +10,7 @@ import {
 } from "../../../core/agent/processor.ts";
 import { asUtf8 } from "../../../core/analysis/logfile/encoding.ts";
 import { LineBounds, LineSplitter } from "../../../core/analysis/logfile/line-splitter.ts";
+import { CR_ALONE, hasCrLineEnds } from "../../../core/lib/text/encoding.ts";
 import type { LogFile } from "../../../core/ports/log-file.ts";
 import { runtime } from "../../platform/runtime.ts";
 
@@ -81,7 +82,9 @@ async function* readBlocks(logs: readonly Pick<LogFile, "open">[], encoding: str
     const stream = await asUtf8(await log.open(), encoding);
     try {
       const blocks = new LineSplitter(stream, READ_BLOCK_BYTES);
-      for (let text = await blocks.next(); text !== undefined; text = await blocks.next()) {
+      let text = await blocks.next();
+      if (text !== undefined && hasCrLineEnds(text)) throw new Error(CR_ALONE);
+      for (; text !== undefined; text = await blocks.next()) {
         // If the input breaks off without a newline, the last line is read later, when
         // the file is complete.
         if (stream.fault !== undefined && text.at(-1) !== NEWLINE) break;

@@ -11,11 +11,11 @@ import type { Reader } from "../../../core/agent/entry.ts";
 import { LabelSet } from "../../../core/agent/label-set.ts";
 import { formatRotatedSource, type Position } from "../../../core/agent/positions.ts";
 import type { Destination, EntryProcessor } from "../../../core/agent/processor.ts";
-import { isUtf16 } from "../../../core/lib/text/encoding.ts";
+import { CR_ALONE, hasCrLineEnds, isUtf16 } from "../../../core/lib/text/encoding.ts";
 import { type Clock, toTicksMs } from "../../../core/ports/clock.ts";
 import { splitBlock } from "./block-lines.ts";
 import { IMPORT_SUFFIX } from "./saved-offsets.ts";
-import { checkSparseFile, checkTextFile, HEAD_BYTES } from "./text-check.ts";
+import { checkSparseFile, checkTextFile, HEAD_BYTES, NotTextError } from "./text-check.ts";
 
 /**
  * A set of files to tail, selected by the globs `path` and `exclude`, with their job and labels.
@@ -222,7 +222,16 @@ export class FileTailer implements Reader {
   }
 
   #processBlock(block: FileBlock): FileBlock {
-    const lines = splitBlock(block, this.file.encoding);
+    const { file } = this;
+    if (
+      block.start < HEAD_BYTES &&
+      hasCrLineEnds(file.readBytesAt(0, file.offset), file.encoding)
+    ) {
+      // The file is tried again later, when the text may have become a line with a newline.
+      file.seek(block.start);
+      throw new NotTextError(CR_ALONE);
+    }
+    const lines = splitBlock(block, file.encoding);
     const getOrigin = (row: number) => ({ reader: this, start: block.start + lines.offsets[row]! });
     this.#destinations ??= buildDestinations(this.name, this.targets);
     const times = this.#timeBacklog?.(lines, block.start);
@@ -230,7 +239,7 @@ export class FileTailer implements Reader {
     this.lines += consumed;
     if (consumed === lines.count) return block;
     // A rate limit paused the job, so the remaining lines are read again later.
-    this.file.seek(getOrigin(consumed).start);
+    file.seek(getOrigin(consumed).start);
     return { ...block, hasMore: true };
   }
 }

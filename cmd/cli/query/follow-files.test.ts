@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { openFollowedFile } from "../../../adapters/disk/followed-file.ts";
 import { until } from "../../../adapters/runtime/bun/testing/until.ts";
 import { followFiles } from "../../query/files/follow-files.ts";
-import { inFolder } from "../../testing/process.ts";
+import { inFolder, lokits } from "../../testing/process.ts";
 
 for (const encoding of ["utf8", "utf16le"] as const)
   test(`following a ${encoding} file through rotation loses and splits no line`, async () => {
@@ -66,3 +66,12 @@ for (const encoding of ["utf8", "utf16le"] as const)
 test("following a missing file fails immediately", () => {
   assert.throws(() => openFollowedFile("/nowhere/app.log", new AbortController().signal), /ENOENT/);
 });
+
+test("following a file whose lines end in CR alone fails with the remedy", () =>
+  inFolder(async (folder) => {
+    const file = join(folder, "app.log");
+    writeFileSync(file, "1 ERROR\r2 ERROR\r");
+    const { code, stderr } = await lokits(["query", "-f", "ERROR", file]);
+    assert.equal(code, 1);
+    assert.match(stderr, /CR alone/);
+  }));

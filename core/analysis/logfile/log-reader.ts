@@ -7,6 +7,7 @@
  */
 
 import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { CR_ALONE, hasCrLineEnds } from "../../lib/text/encoding.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { LogFile } from "../../ports/log-file.ts";
 import { DAY_SECONDS } from "./calendar.ts";
@@ -39,7 +40,6 @@ const SCAN_BYTES = 1 << 20;
 /** The assumed ratio for estimating the uncompressed size of a compressed file. */
 const COMPRESSION_RATIO = 10;
 const NEWLINE = 10;
-const RETURN = 13;
 const HASH = 0x23;
 
 export interface ReaderOptions extends Omit<TimestampOptions, "referenceSeconds">, SplitOptions {
@@ -141,10 +141,8 @@ export class LogReader {
     this.#firstBatch = batch;
     if (batch === undefined) return;
     const checksText = !isPlain && !isLaterPart;
-    if (checksText && !batch.includes(NEWLINE) && batch.subarray(0, -1).includes(RETURN))
-      throw new BadRequest(
-        "its lines end in CR alone; convert them with tr '\\r' '\\n', or read it as one line with --plain",
-      );
+    if (checksText && hasCrLineEnds(batch))
+      throw new BadRequest(`${CR_ALONE}, or read it as one line with --plain`);
     if (!isPlain) this.#detectRecords(batch, records);
     if (!this.timestamper.hasFoundTimestamp) this.#detectFormat(batch, LEARN_LINES);
     if (!this.timestamper.hasFoundTimestamp) this.#detectFormat(batch, PREAMBLE_LINES);

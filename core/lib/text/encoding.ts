@@ -36,3 +36,15 @@ export function findLastLineEnd(text: Uint8Array, encoding: string): number {
   while (end > 0 && units.getUint16(end - 2, encoding === "utf-16le") !== NEWLINE) end -= 2;
   return end;
 }
+
+export const CR_ALONE = "its lines end in CR alone; convert them with tr '\\r' '\\n'";
+
+/**
+ * Whether the start of a file has several lines that end in CR, and no newline. A CR in a line that
+ * ends in a newline, as in a progress bar, is part of that line.
+ */
+export function hasCrLineEnds(text: Uint8Array, encoding = "utf-8"): boolean {
+  return (
+    findLastLineEnd(text, encoding) === 0 && /\r[^\0]/.test(new TextDecoder(encoding).decode(text))
+  );
+}
