@@ -73,7 +73,11 @@ async function run(args: string[]): Promise<number> {
   }
   // The full name includes any subcommand, as in `compact verify`.
   const fullName = SUBCOMMAND_NAMES[name]?.includes(rest[0] ?? "") ? `${name} ${rest[0]}` : name;
-  if (rest.includes("--help") || rest.includes("-h")) {
+  // A completion script passes on the flags that were typed for another command.
+  if (
+    (rest.includes("--help") || rest.includes("-h")) &&
+    `${name} ${rest[0]}` !== "completion words"
+  ) {
     console.log(await formatCommandHelp(name, fullName));
     return 0;
   }

@@ -1,13 +1,11 @@
 /** Follows an incident with `alerts` and `outliers`, and completes the labels that it needs. */
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { test } from "node:test";
 import { until } from "../../adapters/runtime/bun/testing/until.ts";
+import { prepareShell } from "../testing/completion.ts";
 import { skipIfMissing } from "../testing/external-programs.ts";
 import { withFakeLoki } from "../testing/fake-loki.ts";
-import { lokits, program, pushLines } from "../testing/process.ts";
+import { lokits, pushLines } from "../testing/process.ts";
 import { useSources } from "../testing/three-sources.ts";
 
 /** The lines end a minute ago, because rules are evaluated some seconds in the past. */
@@ -56,16 +54,11 @@ test("outliers names what is different in a time range, on a server and a bucket
 
 /** Runs a shell script in which `lokits` is the program and its completion has been loaded. */
 async function complete(shell: string, script: string): Promise<string[]> {
-  const { folder } = sources;
-  writeFileSync(join(folder, "lokits"), `#!/bin/sh\nexec ${program().join(" ")} "$@"\n`, {
-    mode: 0o755,
-  });
-  writeFileSync(join(folder, "script"), (await lokits(["completion", shell])).stdout + script);
-  const env = { ...process.env, PATH: `${folder}:${process.env["PATH"]}`, LOKI_ADDR: sources.url };
+  const run = await prepareShell(shell, sources.folder, { LOKI_ADDR: sources.url });
   let output = "";
   // A busy machine may miss the deadline of one attempt.
   await until("the shell offers something", () => {
-    output = spawnSync(shell, ["script"], { cwd: folder, env, encoding: "utf8" }).stdout.trim();
+    output = run(script).stdout.trim();
     return output !== "";
   });
   return output.split("\n");
@@ -95,7 +88,7 @@ test("completion gives up in silence if the server does not respond", () =>
   withFakeLoki(
     () => new Promise(() => {}),
     async (addr) => {
-      const result = await lokits(["completion", "labels", "query", ...addr, "app="]);
+      const result = await lokits(["completion", "words", "query", ...addr, "app="]);
       assert.deepEqual(result, { code: 0, stdout: "", stderr: "" });
     },
   ));

@@ -1,61 +1,56 @@
 /** Runs the completion scripts in real shells and renders the manual page with groff. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { writeFile } from "node:fs/promises";
-import { join } from "node:path";
 import { test } from "node:test";
+import { prepareShell } from "../../testing/completion.ts";
 import { skipIfMissing } from "../../testing/external-programs.ts";
 import { inFolder, lokits } from "../../testing/process.ts";
 
-test("bash completes commands, tools, options and their values", async () => {
-  const { stdout: script } = await lokits(["completion", "bash"]);
-  const assertCompletes = (words: string[], expected: string[]) => {
-    const list = words.map((word) => `'${word}'`).join(" ");
-    const command = `COMP_WORDS=(lokits ${list}); COMP_CWORD=${words.length}; _lokits; echo "\${COMPREPLY[@]}"`;
-    const { stdout, stderr } = spawnSync("bash", ["-uc", `${script}\n${command}`], {
-      encoding: "utf8",
-    });
-    assert.deepEqual([stdout.trim().split(/\s+/).filter(Boolean), stderr], [expected, ""], list);
-  };
-  assertCompletes(["volume"], ["volume", "volume_range"]);
-  assertCompletes(["--addr", "http://x", "det"], ["detected-fields"]);
-  assertCompletes(["-q", "lab"], ["labels"]);
-  assertCompletes(["--org"], ["--org-id"]);
-  assertCompletes(["help", "ser"], ["serve", "series"]);
-  assertCompletes(["compact", "ver"], ["verify"]);
-  assertCompletes(["compact", "inspect", "--st"], ["--store"]);
-  assertCompletes(["compact", "--dry"], ["--dry-run"]);
-  assertCompletes(["delete", "create", "--fr"], ["--from"]);
-  assertCompletes(["serve", "-config.f"], ["-config.file"]);
-  assertCompletes(["serve", "--verify"], ["--verify-config"]);
-  assertCompletes(["query", "{}", "--inc"], ["--include-label", "--include-common-labels"]);
-  assertCompletes(
-    ["query", "-o", ""],
-    ["default", "raw", "jsonl", "lines", "github", "pretty", "csv"],
-  );
-  assertCompletes(["summary", "-o", ""], ["default", "markdown", "jsonl", "github"]);
-  assertCompletes(["query", "--output", "=", "j"], ["jsonl"]);
-  assertCompletes(["query", "--timezone", "="], ["Local", "UTC"]);
-  // No flags are offered where a value is expected.
-  assertCompletes(["query", "{}", "--store", ""], []);
-  assertCompletes(["query", "{}", "--limit", "--l"], []);
-});
+test("bash completes commands, tools, options and their values", () =>
+  inFolder(async (folder) => {
+    const run = await prepareShell("bash", folder);
+    const assertCompletes = (words: string[], expected: string[]) => {
+      const list = words.map((word) => `'${word}'`).join(" ");
+      const command = `COMP_WORDS=(lokits ${list}); COMP_CWORD=${words.length}; _lokits; echo "\${COMPREPLY[@]}"`;
+      const { stdout, stderr } = run(command);
+      assert.deepEqual([stdout.trim().split(/\s+/).filter(Boolean), stderr], [expected, ""], list);
+    };
+    assertCompletes(["volume"], ["volume", "volume_range"]);
+    assertCompletes(["--addr", "http://x", "det"], ["detected-fields"]);
+    assertCompletes(["-q", "lab"], ["labels"]);
+    assertCompletes(["--org"], ["--org-id"]);
+    assertCompletes(["help", "ser"], ["serve", "series"]);
+    assertCompletes(["compact", "ver"], ["verify"]);
+    assertCompletes(["compact", "inspect", "--st"], ["--store"]);
+    assertCompletes(["compact", "--dry"], ["--dry-run"]);
+    assertCompletes(["delete", "create", "--fr"], ["--from"]);
+    assertCompletes(["serve", "-config.f"], ["-config.file"]);
+    assertCompletes(["serve", "--verify"], ["--verify-config"]);
+    assertCompletes(["query", "{}", "--inc"], ["--include-label", "--include-common-labels"]);
+    assertCompletes(
+      ["query", "-o", ""],
+      ["default", "raw", "jsonl", "lines", "github", "pretty", "csv"],
+    );
+    assertCompletes(["summary", "-o", ""], ["default", "markdown", "jsonl", "github"]);
+    assertCompletes(["query", "--output", "=", "j"], ["jsonl"]);
+    assertCompletes(["query", "--timezone", "="], ["Local", "UTC"]);
+    // No flags are offered where a value is expected.
+    assertCompletes(["query", "{}", "--store", ""], []);
+    assertCompletes(["query", "{}", "--limit", "--l"], []);
+    assertCompletes(["query", "--help", "--lim"], ["--limit"]);
+  }));
 
 test("fish completes commands, options and their values", {
   skip: skipIfMissing("fish"),
 }, async () => {
   await inFolder(async (cwd) => {
-    const { stdout: script } = await lokits(["completion", "fish"]);
-    await writeFile(join(cwd, "lokits.fish"), script);
+    const run = await prepareShell("fish", cwd);
     const assertCompletes = (line: string, expected: string[]) => {
-      const run = spawnSync("fish", ["-Nc", `source lokits.fish; complete -C '${line}'`], {
-        cwd,
-        encoding: "utf8",
-      });
-      const words = run.stdout.trim().split("\n");
+      const words = run(`complete -C '${line}'`).stdout.trim().split("\n");
       // Fish prints each candidate followed by a tab and its description.
       assert.deepEqual(words.map((word) => word.split("\t")[0]).sort(), expected, line);
     };
+    assertCompletes("lokits query --sinc", ["--since"]);
     assertCompletes("lokits volume", ["volume", "volume_range"]);
     assertCompletes("lokits compact verify --st", ["--store"]);
     assertCompletes("lokits query --output ", [

@@ -1,14 +1,9 @@
-/**
- * `lokits completion SHELL`: prints a shell completion script that is generated from the command
- * definitions.
- */
+/** `lokits completion SHELL`: prints a shell completion script. */
 import { type ArgsDef, type CommandDef, defineCommand } from "citty";
 import { parseFlags, rejectExtraArgs, UsageError } from "../../terminal/flags.ts";
-import { writeStdout } from "../../terminal/output.ts";
+import { print, writeStdout } from "../../terminal/output.ts";
 import type { CommandDescription } from "../help/command-descriptions.ts";
-import { generateBashCompletion } from "./bash.ts";
-import { generateFishCompletion } from "./fish.ts";
-import { generateZshCompletion } from "./zsh.ts";
+import { SCRIPTS } from "./scripts.ts";
 
 const args: ArgsDef = {
   shell: { type: "positional", description: "bash, zsh or fish", required: true },
@@ -32,22 +27,18 @@ Examples:
     args,
     run: async ({ rawArgs }) => {
       // The scripts call this with the words that have been typed.
-      if (rawArgs[0] === "labels")
-        return await (await import("./label-candidates.ts")).printLabelCandidates(rawArgs.slice(1));
+      if (rawArgs[0] === "words") {
+        const { findCandidates } = await import("./candidates.ts");
+        await print(await findCandidates(await describeCommands(), rawArgs.slice(1)));
+        return 0;
+      }
       const flags = parseFlags(rawArgs, args);
       rejectExtraArgs(flags, args);
-      const [shell] = flags.positionals;
-      const generate =
-        shell !== undefined && Object.hasOwn(GENERATORS, shell) ? GENERATORS[shell] : undefined;
-      if (generate === undefined)
-        throw new UsageError(`expected bash, zsh or fish but got "${shell ?? ""}"`);
-      await writeStdout(generate(await describeCommands()));
+      const [shell = ""] = flags.positionals;
+      const script = SCRIPTS.get(shell);
+      if (script === undefined)
+        throw new UsageError(`expected bash, zsh or fish but got "${shell}"`);
+      await writeStdout(script);
       return 0;
     },
   });
-
-const GENERATORS: Readonly<Record<string, (commands: readonly CommandDescription[]) => string>> = {
-  bash: generateBashCompletion,
-  zsh: generateZshCompletion,
-  fish: generateFishCompletion,
-};

@@ -4,7 +4,6 @@ import { msToNs } from "../../../core/model/time.ts";
 import { getListField } from "../../client/response.ts";
 import { buildWindowParams, openRemoteSource } from "../../query/remote-source.ts";
 import { parseFlags } from "../../terminal/flags.ts";
-import { print } from "../../terminal/output.ts";
 import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
 import { QUERY_ARGS } from "../query/query-args.ts";
 import { parseRemoteLocation } from "../query/query-flags.ts";
@@ -17,16 +16,16 @@ const NAME_START = /(?:^|[\s{<(,-])(\w*)$/;
 const SHELL_SAFE = /^[\p{L}\p{N}_./:@+-]+$/u;
 
 /**
- * Prints each text that may follow the last of `words`, which are the arguments up to the cursor.
- * It prints nothing on any failure, because an error would garble the line that is being typed.
+ * Returns each text that may follow the last of `words`, which are the arguments up to the cursor.
+ * It returns nothing on any failure, because an error would garble the line that is being typed.
  */
-export async function printLabelCandidates(words: readonly string[]): Promise<void> {
+export async function findLabelCandidates(words: readonly string[]): Promise<string[]> {
   // An SDK may go on retrying after a signal has aborted its request.
   setTimeout(() => process.exit(0), TIMEOUT_MS).unref();
-  await print(await findCandidates(joinSplitWords(words)).catch(() => []));
+  return await fetchCandidates(words).catch(() => []);
 }
 
-async function findCandidates(words: readonly string[]): Promise<string[]> {
+async function fetchCandidates(words: readonly string[]): Promise<string[]> {
   const flags = parseFlags(words.slice(0, -1), QUERY_ARGS);
   const [command, ...earlierArgs] = flags.positionals;
   const current = words.at(-1) ?? "";
@@ -41,15 +40,4 @@ async function findCandidates(words: readonly string[]): Promise<string[]> {
   return getListField<string>(await source.get(`/loki/api/v1/${path}`, params), "data")
     .filter((text) => text.startsWith(typed) && SHELL_SAFE.test(text) && !text.startsWith("__"))
     .map((text) => text.slice(typed.length) + (name === undefined ? nameSuffix : quote));
-}
-
-/** Bash splits words at `=` and `:`, and leaves their quotes in place. */
-function joinSplitWords(words: readonly string[]): string[] {
-  const isSeparator = (word = "") => /^[=:]+$/.test(word);
-  const joined: string[] = [];
-  for (const [index, word] of words.entries()) {
-    const continues = isSeparator(word) || isSeparator(words[index - 1]);
-    joined.push((continues ? (joined.pop() ?? "") : "") + word.replace(/^(['"])(.*?)\1?$/s, "$2"));
-  }
-  return joined;
 }

@@ -442,10 +442,9 @@ test("fmt formats queries; completion and man are generated from the command def
   assert.deepEqual([bad.code, /unable to format logql: parse error/.test(bad.stderr)], [1, true]);
   const bash = await lokits(["completion", "bash"]);
   assert.equal(spawnSync("bash", ["-n"], { input: bash.stdout }).status, 0);
-  const complete = `${bash.stdout}\nCOMP_WORDS=(lokits query --inc); COMP_CWORD=2; _lokits; echo "\${COMPREPLY[@]}"`;
-  const offered = spawnSync("bash", ["-c", complete]).stdout.toString();
-  assert.equal(offered, "--include-label --include-common-labels\n");
-  assert.match((await lokits(["completion", "fish"])).stdout, /complete -c lokits .*-l since/);
+  const offered = await lokits(["completion", "words", "query", "--inc"]);
+  assert.match(offered.stdout, /^lude-label\t.+\nlude-common-labels\t.+\n$/);
+  assert.match((await lokits(["completion", "fish"])).stdout, /complete -c lokits /);
   assert.match((await lokits(["completion", "zsh"])).stdout, /^#compdef lokits/);
   assert.equal((await lokits(["completion", "csh"])).code, 2);
   assert.equal((await lokits(["--completion-script-bash"])).stdout, bash.stdout);

@@ -1,0 +1,52 @@
+/**
+ * The completion scripts. Each passes the words up to the cursor to `lokits completion words`, and
+ * falls back to file names if that prints nothing.
+ */
+
+/** For bash 4. It does not need the bash-completion package. */
+const BASH = `# bash completion for lokits
+_lokits() {
+  local cur="\${COMP_WORDS[COMP_CWORD]}" rest
+  # Bash splits --name=value into three words.
+  if [ "$cur" = "=" ]; then cur=""; fi
+  COMPREPLY=()
+  while IFS= read -r rest; do COMPREPLY+=("\${cur#[\\'\\"]}\${rest%%$'\\t'*}")
+  done < <("\${COMP_WORDS[0]/#\\~/$HOME}" completion words "\${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null)
+  if [[ "\${COMPREPLY[0]-}" == *= ]]; then compopt -o nospace 2>/dev/null; fi
+}
+complete -o default -F _lokits lokits
+`;
+
+const ZSH = `#compdef lokits
+
+_lokits() {
+  local -a lines=(\${(f)"$(\${~words[1]} completion words "\${(@)words[2,CURRENT-1]}" "$PREFIX" 2>/dev/null)"})
+  if (( ! $#lines )); then
+    compset -P '--*='
+    _files
+    return
+  fi
+  local -a matches=("$PREFIX"\${^lines%%$'\\t'*}) shown=("$PREFIX"\${^\${lines%$'\\t'}/$'\\t'/  -- }) suffix
+  if [[ $matches[1] == *= ]]; then suffix=(-S ''); fi
+  compadd -Q -l -d shown "\${suffix[@]}" -a matches
+}
+
+_lokits "$@"
+`;
+
+const FISH = `# fish completion for lokits
+function __lokits_find_words
+  set -l words (commandline -opc)
+  set -l token (commandline -ct | string trim -l -c \\')
+  set -l program (string replace -r '^~' $HOME -- $words[1])
+  set -g __lokits_words "$token"($program completion words $words[2..-1] "$token" 2>/dev/null)
+  set -q __lokits_words[1]
+end
+complete -c lokits -n __lokits_find_words -f -a '$__lokits_words'
+`;
+
+export const SCRIPTS: ReadonlyMap<string, string> = new Map([
+  ["bash", BASH],
+  ["zsh", ZSH],
+  ["fish", FISH],
+]);
