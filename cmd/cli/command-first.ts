@@ -4,6 +4,7 @@
  */
 import type { ArgsDef } from "citty";
 import { CLIENT_ARGS } from "../client/client-flags.ts";
+import { findFirstPositional } from "../terminal/flags.ts";
 import { COMMANDS } from "./commands.ts";
 import { LINE_FORMAT_ARGS, STORE_ARGS } from "./query/query-flags.ts";
 
@@ -24,51 +25,7 @@ const GLOBAL_FLAGS: ArgsDef = { ...CLIENT_ARGS, ...STORE_ARGS, ...LINE_FORMAT_AR
 export function moveCommandToFront(args: readonly string[]): string[] {
   const words = COMMAND_BY_BUILTIN_FLAG[args[0] ?? ""];
   if (words !== undefined) return [...words, ...args.slice(1)];
-  let position = 0;
-  while (args[position]?.startsWith("-")) {
-    const consumed = args[position]!.startsWith("--")
-      ? countLongFlagArgs(args[position]!)
-      : countShortFlagArgs(args[position]!);
-    if (consumed === undefined) return [...args];
-    position += consumed;
-  }
-  const command = args[position];
-  if (position === 0 || command === undefined || COMMANDS[command] === undefined) return [...args];
-  return [command, ...args.slice(0, position), ...args.slice(position + 1)];
-}
-
-/**
- * Counts the arguments that `--name`, `--no-name` or `--name=value` consumes; undefined for an
- * unknown flag.
- */
-function countLongFlagArgs(word: string): number | undefined {
-  if (word.includes("=")) return 1;
-  const name = word.slice(2);
-  const definition = findFlag(name);
-  if (definition !== undefined) return definition.type === "boolean" ? 1 : 2;
-  return name.startsWith("no-") && findFlag(name.slice(3))?.type === "boolean" ? 1 : undefined;
-}
-
-/**
- * Counts the arguments that a group of short flags such as `-qo` consumes, or returns undefined for
- * an unknown flag. A flag that needs a value takes the rest of the group, or the next argument if
- * it is last in the group.
- */
-function countShortFlagArgs(word: string): number | undefined {
-  for (const [index, letter] of [...word].entries()) {
-    // Skip the leading dash.
-    if (index === 0) continue;
-    const definition = findFlag(letter);
-    if (definition === undefined) return undefined;
-    if (definition.type !== "boolean") return index === word.length - 1 ? 2 : 1;
-  }
-  return 1;
-}
-
-function findFlag(name: string): ArgsDef[string] | undefined {
-  const named = Object.entries(GLOBAL_FLAGS).find(
-    ([long, definition]) =>
-      long === name || ("alias" in definition && [definition.alias].flat().includes(name)),
-  );
-  return named?.[1];
+  const position = findFirstPositional(args, GLOBAL_FLAGS) ?? 0;
+  const command = args[position]!;
+  return COMMANDS[command] === undefined ? [...args] : [command, ...args.toSpliced(position, 1)];
 }

@@ -40,10 +40,7 @@ export interface Flags {
 export type FlagDefinitions = Record<string, ArgsDef[string] & { readonly variable?: string }>;
 
 export function parseFlags(rawArgs: readonly string[], args: FlagDefinitions): Flags {
-  const { values, lists, positionals } = parse(
-    resolveAliases(rawArgs, args),
-    toParserOptions(args),
-  );
+  const { values, lists, positionals } = parse(rawArgs, toParserOptions(args));
   const text = (name: string): string | undefined => {
     const variable = args[name]?.variable;
     const value = values.get(name) ?? (variable && process.env[variable]);
@@ -88,34 +85,20 @@ export function rejectFlags(flags: Flags, names: readonly string[], situation: s
   if (name !== undefined) throw new UsageError(`--${name} does not work ${situation}`);
 }
 
-/** Replaces long aliases with their canonical flag names. */
-function resolveAliases(rawArgs: readonly string[], args: ArgsDef): string[] {
-  const names = new Map<string, string>();
-  for (const [name, def] of Object.entries(args)) {
-    const aliases = "alias" in def ? [def.alias ?? []].flat() : [];
-    for (const alias of aliases) if (alias.length > 1) names.set(`--${alias}`, `--${name}`);
-  }
-  const end = rawArgs.indexOf("--");
-  return rawArgs.map((arg, index) => {
-    if (end >= 0 && index >= end) return arg;
-    const equalsIndex = arg.indexOf("=");
-    const name = equalsIndex < 0 ? arg : arg.slice(0, equalsIndex);
-    return (names.get(name) ?? name) + (equalsIndex < 0 ? "" : arg.slice(equalsIndex));
-  });
-}
-
-type Options = Record<string, { type: "string" | "boolean"; short?: string }>;
+/** The flags by each of their long spellings. */
+type Options = Record<string, { name: string; type: "string" | "boolean"; short?: string }>;
 
 function toParserOptions(args: ArgsDef): Options {
   const options: Options = {};
   for (const [name, { type, ...def }] of Object.entries(args)) {
     if (type === "positional") continue;
-    const alias =
-      "alias" in def ? [def.alias ?? []].flat().find((text) => text.length === 1) : undefined;
+    const alias = "alias" in def ? String(def.alias) : "";
     options[name] = {
+      name,
       type: type === "boolean" ? "boolean" : "string",
-      ...(alias !== undefined && { short: alias }),
+      ...(alias.length === 1 && { short: alias }),
     };
+    if (alias.length > 1) options[alias] = options[name];
   }
   return options;
 }
@@ -143,8 +126,9 @@ function parse(rawArgs: readonly string[], options: Options): Parsed {
   const lists = new Map<string, string[]>();
   for (const token of tokens) {
     if (token.kind !== "option") continue;
-    const { name, rawName, value, inlineValue } = token;
-    const option = options[name];
+    const { rawName, value, inlineValue } = token;
+    const option = options[token.name];
+    const name = option?.name ?? token.name;
     const isKnown =
       option !== undefined && (rawName.startsWith("--") || option.short === rawName.slice(1));
     if (!isKnown) {
@@ -216,4 +200,19 @@ function getDefault(def: ArgsDef[string] | undefined): string | undefined {
   return def !== undefined && "default" in def && typeof def.default === "string"
     ? def.default
     : undefined;
+}
+
+/** Returns the index of the first positional argument, unless an unknown flag might consume it. */
+export function findFirstPositional(args: readonly string[], flags: ArgsDef): number | undefined {
+  const options = toParserOptions(flags);
+  const first = parseArgs({
+    args,
+    options,
+    tokens: true,
+    strict: false,
+    allowNegative: true,
+  }).tokens.find(
+    (token) => token.kind !== "option" || !(token.inlineValue || token.name in options),
+  );
+  return first?.kind === "positional" ? first.index : undefined;
 }
