@@ -2,14 +2,8 @@
  * Points at a syntax error in a query by printing carets (`^^^`) below it. Positions are measured
  * in terminal columns, so that the carets also line up after wide or invisible characters.
  */
+import { getDisplayWidth } from "../../terminal/display-width.ts";
 
-/**
- * Matches characters that occupy two terminal columns: ideographs, kana, hangul, fullwidth forms
- * and emoji.
- */
-const WIDE =
-  /[\u1100-\u115f\u2e80-\u303e\u3041-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff01-\uff60\uffe0-\uffe6\u{20000}-\u{3fffd}\p{Emoji_Presentation}]/u;
-const COMBINING_MARK = /^\p{M}$/u;
 /** Invisible and control characters are shown as a dot, so that a caret can point at them. */
 const HIDDEN = /^[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]$/u;
 
@@ -85,9 +79,4 @@ function findVisibleRange(cells: readonly Cell[], columns: number): [first: numb
 
 function totalWidth(cells: readonly Cell[]): number {
   return cells.reduce((sum, { width }) => sum + width, 0);
-}
-
-function getDisplayWidth(char: string): number {
-  if (COMBINING_MARK.test(char)) return 0;
-  return WIDE.test(char) ? 2 : 1;
 }
