@@ -9,7 +9,7 @@ import type { TimeContext } from "../../core/analysis/logfile/time-expression.ts
 import { compileSearch } from "../../core/logql/search/translate.ts";
 import type { Labels } from "../../core/model/labels.ts";
 import { ALL_STREAMS } from "../../core/model/matcher.ts";
-import type { QueryResult } from "../../core/model/result.ts";
+import { type QueryResult, resultSeries } from "../../core/model/result.ts";
 import { createFileLabel } from "../query/files/file-label.ts";
 import { queryInputFiles } from "../query/files/file-query.ts";
 import { planFileSearch } from "../query/files/file-search.ts";
@@ -204,7 +204,7 @@ async function* extractLines(
     for (const { time, labels, line } of batch) {
       let record = cache.get(labels);
       if (record === undefined) {
-        record = Object.freeze(toRecord(labels));
+        record = Object.freeze(Object.fromEntries(labels));
         cache.set(labels, record);
       }
       yield { time: toDate(time), timeNs: time, labels: record, line };
@@ -220,28 +220,12 @@ function extractSeries(response: QueryResponse, onWarning: OnWarning): Series[] 
 }
 
 function toSeries(result: Exclude<QueryResult, { kind: "streams" }>): Series[] {
-  const toPoint = (timeMs: number, value: number) => ({ time: new Date(timeMs), value });
-  switch (result.kind) {
-    case "scalar":
-      return [{ labels: {}, points: [toPoint(result.timeMs, result.value)] }];
-    case "vector":
-      return result.samples.map(({ labels, timeMs, value }) => ({
-        labels: toRecord(labels),
-        points: [toPoint(timeMs, value)],
-      }));
-    case "matrix":
-      return result.series.map(({ labels, times, values }) => ({
-        labels: toRecord(labels),
-        points: times.map((timeMs, index) => toPoint(timeMs, values[index]!)),
-      }));
-  }
+  return resultSeries(result).map(({ labels, times, values }) => ({
+    labels: Object.fromEntries(labels),
+    points: times.map((timeMs, index) => ({ time: new Date(timeMs), value: values[index]! })),
+  }));
 }
 
 function toDate(time: bigint): Date {
   return new Date(Number(time / 1_000_000n));
-}
-
-/** `fromEntries` treats a label named `__proto__` like any other. */
-function toRecord(labels: Labels): Record<string, string> {
-  return Object.fromEntries(labels);
 }

@@ -3,6 +3,7 @@
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { waitAtMost } from "../../../core/lib/concurrency/timeout.ts";
 import { printLabels } from "../../../core/lib/labels/labels.ts";
+import { resultSeries } from "../../../core/model/result.ts";
 import { withoutNotes } from "../../../core/model/warnings.ts";
 import type { Diagnostics, Page, QueryResponse } from "../../query/user-query.ts";
 import { LineFormat } from "../../terminal/line-format.ts";
@@ -10,7 +11,6 @@ import {
   formatMetricCsv,
   formatMetricJson,
   formatMetricJsonLines,
-  type MetricResult,
 } from "../../terminal/metric-format.ts";
 import { formatMetricTable, tableWidth } from "../../terminal/metric-table.ts";
 import { getWriter, Output, type OutputEntry } from "../../terminal/output.ts";
@@ -81,7 +81,7 @@ export class Printer {
             formatMetricTable(result, { zone: this.#options.zone, width: tableWidth() }),
           );
         else await this.#output.text(formatMetricJson(result));
-        return countSamples(result);
+        return resultSeries(result).reduce((sum, { values }) => sum + values.length, 0);
       }
     }
   }
@@ -217,16 +217,5 @@ async function* withIdleCallback<T>(
     }
   } finally {
     await iterator.return?.();
-  }
-}
-
-function countSamples(result: MetricResult): number {
-  switch (result.kind) {
-    case "scalar":
-      return 1;
-    case "vector":
-      return result.samples.length;
-    case "matrix":
-      return result.series.reduce((sum, { values }) => sum + values.length, 0);
   }
 }
