@@ -7,11 +7,9 @@
  * - `example.com:9000`: only that port
  * Lowercase variable names are used if the uppercase ones are unset. Localhost is never proxied.
  */
-import type { Env } from "./env.ts";
 
-/** Loaded on first use, because it slows down the start of commands that have no proxy. */
-const loadNet = () => process.getBuiltinModule("node:net");
-const isIP = (text: string) => loadNet().isIP(text);
+import { inNetwork, isLoopback, parseAddress, parseNetwork } from "../../core/lib/net/addresses.ts";
+import type { Env } from "./env.ts";
 
 /** Returns the proxy's URL, or undefined for a direct connection. */
 export function resolveProxy(url: URL, env: Env): string | undefined {
@@ -29,8 +27,7 @@ function readVariable(env: Env, name: string): string {
 function bypassesProxy({ hostname, port, protocol }: URL, noProxy: string): boolean {
   // Remove the brackets of an IPv6 address and the trailing dot of a name.
   const host = hostname.replace(/^\[|\]$|\.$/g, "").toLowerCase();
-  if (host === "localhost" || (isIP(host) !== 0 && isWithin(host, "127.0.0.0/8", "::1")))
-    return true;
+  if (host === "localhost" || isLoopback(host)) return true;
   const targetPort = port || (/^(https|wss):$/.test(protocol) ? "443" : "80");
   return noProxy
     .split(",")
@@ -48,26 +45,13 @@ function matchesEntry(entry: string, host: string, port: string): boolean {
   // An IPv6 address without brackets does not match the pattern and is used whole.
   const name = bracketedAddress ?? plainName ?? entry;
   if (entryPort !== undefined && entryPort !== port) return false;
-  if (isIP(host) !== 0) return isWithin(host, name);
+  const address = parseAddress(host);
+  if (address !== undefined) {
+    const network = parseNetwork(name);
+    return network !== undefined && inNetwork(address, network);
+  }
   // `example.com`, `.example.com` and `*.example.com` all give `.example.com`.
   const subdomainSuffix = name.replace(/^\*?\.?/, ".");
   const isOnlyForSubdomains = /^\*?\./.test(name);
   return host.endsWith(subdomainSuffix) || (!isOnlyForSubdomains && host === name);
-}
-
-/** Whether the address equals one of the addresses or is in one of the networks. */
-function isWithin(address: string, ...networks: readonly string[]): boolean {
-  const list = new (loadNet().BlockList)();
-  for (const network of networks) {
-    const [base = "", bits] = network.split("/");
-    // The family is 4 or 6, or 0 if this is not an IP address.
-    const family = isIP(base);
-    const maxBits = family === 4 ? 32 : 128;
-    const hasValidPrefix = bits === undefined || Number(bits) <= maxBits;
-    if (family === 0 || !hasValidPrefix) continue;
-    const type = family === 4 ? "ipv4" : "ipv6";
-    if (bits === undefined) list.addAddress(base, type);
-    else list.addSubnet(base, Number(bits), type);
-  }
-  return list.check(address, isIP(address) === 4 ? "ipv4" : "ipv6");
 }
