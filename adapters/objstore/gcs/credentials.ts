@@ -6,7 +6,6 @@
  * its limit of 150 MB.
  */
 
-import { utf8 } from "../../../core/lib/bytes/text.ts";
 import type { Fetch } from "../../../core/lib/net/transport.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
 import { credentialFailure } from "../../../core/storage/objstore/failure.ts";
@@ -110,17 +109,16 @@ async function fromKey(
   const url = String(fields["token_uri"] ?? TOKEN_URL);
   const nowSeconds = Math.floor(clock.nowMs() / 1000);
   const claims = {
-    iss: fields["client_email"],
+    iss: fields["client_email"] as string,
     scope,
     aud: url,
     iat: nowSeconds,
     exp: nowSeconds + TOKEN_LIFETIME_SECONDS,
   };
-  const assertion = await signJwt(
-    { kid: fields["private_key_id"] },
-    claims,
-    String(fields["private_key"]),
-  );
+  const { importPKCS8, SignJWT } = await import("jose");
+  const assertion = await new SignJWT(claims)
+    .setProtectedHeader({ alg: "RS256", typ: "JWT", kid: fields["private_key_id"] as string })
+    .sign(await importPKCS8(String(fields["private_key"]).trim(), "RS256"));
   const grant = "urn:ietf:params:oauth:grant-type:jwt-bearer";
   return parseTokenResponse(
     await fetchJson(deps, url, buildFormPost({ grant_type: grant, assertion })),
@@ -231,21 +229,4 @@ async function subjectToken(
 
 function buildFormPost(fields: Record<string, string>): RequestInit {
   return { method: "POST", body: new URLSearchParams(fields) };
-}
-
-/** Signs with RS256. */
-async function signJwt(header: object, claims: object, pem: string): Promise<string> {
-  const text = [{ alg: "RS256", typ: "JWT", ...header }, claims]
-    .map((part) => Buffer.from(JSON.stringify(part)).toString("base64url"))
-    .join(".");
-  const algorithm = { name: "RSASSA-PKCS1-v1_5", hash: "SHA-256" };
-  const key = await crypto.subtle.importKey("pkcs8", pemToDer(pem), algorithm, false, ["sign"]);
-  const signature = await crypto.subtle.sign(algorithm, key, utf8(text));
-  return `${text}.${Buffer.from(signature).toString("base64url")}`;
-}
-
-function pemToDer(pem: string): Uint8Array<ArrayBuffer> {
-  // Remove the BEGIN and END lines and all whitespace, which leaves base64.
-  const text = pem.replaceAll(/-----[^-]+-----|\s/g, "");
-  return Uint8Array.from(atob(text), (char) => char.charCodeAt(0));
 }
