@@ -6,12 +6,13 @@
 
 import { COLOUR_STARTS, ESCAPE_SEQUENCE } from "../../core/lib/log-format/unwrap.ts";
 import { compileRegex } from "../../core/lib/regex/regex.ts";
+import { escapeRegex } from "../../core/lib/text/escape-regex.ts";
 import { NON_WORD } from "../../core/lib/text/word-characters.ts";
 import { ParseError } from "../../core/logql/syntax/errors.ts";
 import { parseQuery } from "../../core/logql/syntax/parse.ts";
 import { collectLogExprs, collectSelectors } from "../../core/logql/syntax/visit.ts";
 import { UsageError } from "../terminal/flags.ts";
-import { getHighlightPatterns, literalPattern } from "../terminal/highlight.ts";
+import { getHighlightPatterns } from "../terminal/highlight.ts";
 import { buildStagesOnStrippedLine } from "./files/wrapped-query.ts";
 
 /** The grep-style flags of a text search. */
@@ -151,7 +152,7 @@ function buildLineFilter(text: string, search: GrepOptions): string {
 }
 
 function buildRegex(text: string, { ignoresCase, wholeWords, isRegex }: GrepOptions): string {
-  const body = isRegex ? grepRegex(text) : literalPattern(text);
+  const body = isRegex ? grepRegex(text) : escapeRegex(text);
   return (
     (ignoresCase ? "(?i)" : "") + (wholeWords ? `(?:^|${NON_WORD})${body}(?:${NON_WORD}|$)` : body)
   );
@@ -179,7 +180,7 @@ function grepRegex(text: string): string {
 export function buildColourAwareFilters(text: string, search: GrepOptions): string {
   const { ignoresCase, wholeWords, isInverted, isRegex } = search;
   // The first filter is a cheap prefilter for the second.
-  const candidates = [buildRegex(text, search), ...COLOUR_STARTS.map(literalPattern)].join("|");
+  const candidates = [buildRegex(text, search), ...COLOUR_STARTS.map(escapeRegex)].join("|");
   const prefilter = isInverted ? "" : `|~ ${JSON.stringify(candidates)} `;
   if (isRegex) {
     const filter = buildLineFilter(text, search);
@@ -191,7 +192,7 @@ export function buildColourAwareFilters(text: string, search: GrepOptions): stri
       : prefilter + buildStagesOnStrippedLine(filter, [ESCAPE_SEQUENCE]);
   }
   // Allow colour codes between any two characters of the text.
-  const body = [...text].map(literalPattern).join(`(?:${ESCAPE_SEQUENCE})*`);
+  const body = [...text].map(escapeRegex).join(`(?:${ESCAPE_SEQUENCE})*`);
   const words = wholeWords ? `(?:^|${NON_WORD}|${ESCAPE_SEQUENCE})${body}(?:${NON_WORD}|$)` : body;
   const exact = JSON.stringify(ignoresCase ? `(?i)${words}` : words);
   if (isInverted) return `!~ ${exact}`;

@@ -1,6 +1,7 @@
 /** Highlights a query's matches in a line and colours the line by level. */
 import { labelValue } from "../../core/lib/labels/labels.ts";
 import { compileRegex, type Regex } from "../../core/lib/regex/regex.ts";
+import { escapeRegex } from "../../core/lib/text/escape-regex.ts";
 import type { LogExpr } from "../../core/logql/syntax/ast.ts";
 import { DETECTED_LEVEL } from "../../core/model/levels.ts";
 import type { OutputEntry } from "./output.ts";
@@ -78,11 +79,6 @@ export function getHighlightPatterns({ stages }: LogExpr): string[] {
       (text) => text !== "" && text.isWellFormed(),
     );
     if (stage.op === "|~") return texts;
-    return stage.op === "|=" ? texts.map(literalPattern) : [];
+    return stage.op === "|=" ? texts.map(escapeRegex) : [];
   });
-}
-
-/** Escapes text so that a regular expression matches it literally. */
-export function literalPattern(text: string): string {
-  return text.replace(/[\\^$.|?*+()[\]{}]/g, "\\$&");
 }
