@@ -14,7 +14,7 @@ import { azureCredentials } from "../platform/cloud-identity.ts";
 import type { Env } from "../platform/env.ts";
 import { parseBucketAddress } from "./bucket-address.ts";
 import { createRemoteStoreDeps } from "./remote-deps.ts";
-import type { RemoteOpener, SettingReader, StoreTelemetry } from "./remote-opener.ts";
+import { type RemoteOpener, readOptions, type StoreTelemetry } from "./remote-opener.ts";
 
 export const AZURE: RemoteOpener = {
   openFromUrl: async (address) => {
@@ -41,40 +41,11 @@ export const AZURE: RemoteOpener = {
     return { objects, form: "plain", name, remote: name };
   },
   openFromConfig: async (read, telemetry) => {
-    const options = readAzureOptions(read);
+    const options = readOptions<AzureOptions>("azure", read);
     const opened = await openAzure(options, process.env, telemetry);
     return { ...opened, remote: `azure://${options.account_name}/${options.container_name}/` };
   },
 };
-
-function readAzureOptions(read: SettingReader): AzureOptions {
-  const text = (key: string) => String(read(key) ?? "");
-  const flag = (key: string) => read(key) === true;
-  // The configuration holds durations in nanoseconds.
-  const ms = (key: string) => Number(read(key) ?? 0n) / 1e6;
-  return {
-    environment: text("environment"),
-    account_name: text("account_name"),
-    account_key: text("account_key"),
-    connection_string: text("connection_string"),
-    container_name: text("container_name"),
-    endpoint_suffix: text("endpoint_suffix"),
-    active_directory_endpoint: text("active_directory_endpoint"),
-    use_managed_identity: flag("use_managed_identity"),
-    use_default_credentials: flag("use_default_credentials"),
-    use_federated_token: flag("use_federated_token"),
-    user_assigned_id: text("user_assigned_id"),
-    use_service_principal: flag("use_service_principal"),
-    client_id: text("client_id"),
-    client_secret: text("client_secret"),
-    tenant_id: text("tenant_id"),
-    chunk_delimiter: text("chunk_delimiter"),
-    request_timeout: ms("request_timeout"),
-    max_retries: Number(read("max_retries") ?? 0),
-    min_retry_delay: ms("min_retry_delay"),
-    max_retry_delay: ms("max_retry_delay"),
-  };
-}
 
 async function openAzure(options: AzureOptions, env: Env, telemetry: StoreTelemetry = {}) {
   const settings = readAzureSettings(options);

@@ -18,7 +18,7 @@ import { fetchWithTransport } from "../platform/network.ts";
 import { readTextFile } from "../platform/text-file.ts";
 import { parseBucketAddress } from "./bucket-address.ts";
 import { createRemoteStoreDeps } from "./remote-deps.ts";
-import type { RemoteOpener, StoreTelemetry } from "./remote-opener.ts";
+import { type RemoteOpener, readOptions, type StoreTelemetry } from "./remote-opener.ts";
 
 export const GCS: RemoteOpener = {
   openFromUrl: async (address) => {
@@ -30,14 +30,7 @@ export const GCS: RemoteOpener = {
     return { objects, form: "plain", name, remote: name };
   },
   openFromConfig: async (read, telemetry) => {
-    const text = (key: string) => String(read(key) ?? "");
-    const options = {
-      bucket_name: text("bucket_name"),
-      endpoint: text("endpoint"),
-      service_account: text("service_account"),
-      // Convert nanoseconds to milliseconds.
-      request_timeout: Number(read("request_timeout") ?? 0n) / 1e6,
-    };
+    const options = readOptions<GcsOptions>("gcs", read);
     const objects = await openGcs(options, process.env, telemetry);
     return { objects, remote: `gs://${options.bucket_name}/` };
   },

@@ -2,6 +2,8 @@
  * The interface through which every cloud storage provider (S3, GCS, Azure) is opened, either from
  * a `--store` URL or from its block in the configuration. providers.ts lists the implementations.
  */
+
+import { keysBelow } from "../../core/config/keys.ts";
 import type { Value } from "../../core/config/value.ts";
 import type { Logger } from "../../core/ports/logger.ts";
 import type { Meter } from "../../core/ports/meter.ts";
@@ -19,6 +21,26 @@ export interface RemoteOpener {
 
 /** Reads one setting from the provider's configuration block. */
 export type SettingReader = (key: string) => Value | undefined;
+
+/**
+ * Reads the keys of a provider's block in `storage_config` into nested objects, with durations in
+ * milliseconds. The `Options` of each provider have the names of those keys. A key without a value
+ * becomes an empty string, zero or false.
+ */
+export function readOptions<Options>(block: string, read: SettingReader): Options {
+  const options: Record<string, Record<string, unknown>> = {};
+  for (const { path, type } of keysBelow(`storage_config.${block}`)) {
+    if (type === "free") continue;
+    const names = path.split(".").slice(2);
+    const value = read(names.join(".")) ?? "";
+    const parent: Record<string, unknown> =
+      names.length > 1 ? (options[names[0]!] ??= {}) : options;
+    if (type === "bool") parent[names.at(-1)!] = value === true;
+    else if (type === "int") parent[names.at(-1)!] = Number(value);
+    else parent[names.at(-1)!] = type === "duration" ? Number(value) / 1e6 : String(value);
+  }
+  return options as Options;
+}
 
 /**
  * Where a store client reports request metrics, and warnings about features that the service lacks.

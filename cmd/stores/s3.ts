@@ -10,7 +10,13 @@ import {
 } from "../../core/storage/objstore/s3-settings.ts";
 import { bucketView } from "../../core/storage/store/objects/chunk-delimiter.ts";
 import type { Env } from "../platform/env.ts";
-import type { OpenedStore, RemoteOpener, SettingReader, StoreTelemetry } from "./remote-opener.ts";
+import {
+  type OpenedStore,
+  type RemoteOpener,
+  readOptions,
+  type SettingReader,
+  type StoreTelemetry,
+} from "./remote-opener.ts";
 import { readS3Address } from "./s3-address.ts";
 import { connectS3 } from "./s3-client.ts";
 
@@ -74,44 +80,8 @@ const LOKI_DEFAULT_RETRIES = 5;
 
 /** Reads the S3 options from a configuration block, converting durations to milliseconds. */
 export function readS3Options(read: SettingReader): S3Options {
-  const text = (key: string) => String(read(key) ?? "");
-  const flag = (key: string) => read(key) === true;
-  const ms = (key: string) => Number(read(key) ?? 0n) / 1e6;
+  const options = readOptions<Required<S3Options>>("aws", read);
+  const { max_retries: _, ...periods } = options.backoff_config;
   const maxRetries = Number(read("backoff_config.max_retries") ?? LOKI_DEFAULT_RETRIES);
-  return {
-    s3: text("s3"),
-    bucketnames: text("bucketnames"),
-    endpoint: text("endpoint"),
-    region: text("region"),
-    access_key_id: text("access_key_id"),
-    secret_access_key: text("secret_access_key"),
-    session_token: text("session_token"),
-    s3forcepathstyle: flag("s3forcepathstyle"),
-    insecure: flag("insecure"),
-    sse_encryption: flag("sse_encryption"),
-    sse: {
-      type: text("sse.type"),
-      kms_key_id: text("sse.kms_key_id"),
-      kms_encryption_context: text("sse.kms_encryption_context"),
-    },
-    signature_version: text("signature_version"),
-    storage_class: text("storage_class"),
-    chunk_delimiter: text("chunk_delimiter"),
-    sts_endpoint: text("sts_endpoint"),
-    http_config: {
-      timeout: ms("http_config.timeout"),
-      idle_conn_timeout: ms("http_config.idle_conn_timeout"),
-      response_header_timeout: ms("http_config.response_header_timeout"),
-      insecure_skip_verify: flag("http_config.insecure_skip_verify"),
-      ca_file: text("http_config.ca_file"),
-      cert_file: text("http_config.cert_file"),
-      key_file: text("http_config.key_file"),
-      server_name: text("http_config.server_name"),
-    },
-    backoff_config: {
-      min_period: ms("backoff_config.min_period"),
-      max_period: ms("backoff_config.max_period"),
-      ...(maxRetries !== LOKI_DEFAULT_RETRIES && { max_retries: maxRetries }),
-    },
-  };
+  return maxRetries === LOKI_DEFAULT_RETRIES ? { ...options, backoff_config: periods } : options;
 }
