@@ -7,13 +7,7 @@ import { type ArgsDef, type CommandDef, defineCommand } from "citty";
 import { backoffMs } from "../../../core/lib/concurrency/backoff.ts";
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
 import type { MatrixSeries } from "../../../core/model/result.ts";
-import { nsToMs, nsToMsCeil } from "../../../core/model/time.ts";
-import { throwIfIncomplete } from "../../../core/model/warnings.ts";
-import type { QueryOutput, RangeRequest } from "../../../core/ports/query-service.ts";
-import {
-  parseQuerierResponse,
-  type QuerierJsonResponse,
-} from "../../../core/query/frontend/parse-response.ts";
+import { msToNs, nsToMs, nsToMsCeil } from "../../../core/model/time.ts";
 import type { Point } from "../../../core/ruler/evaluation/context.ts";
 import { resolveRules } from "../../../core/ruler/rules/group.ts";
 import { deliver, type Endpoint, parseEndpoint } from "../../../core/ruler/send/endpoint.ts";
@@ -28,10 +22,10 @@ import {
   type Recording,
   splitRange,
 } from "../../../core/ruler/tools/backfill.ts";
-import { Client } from "../../client/client.ts";
 import { CLIENT_ARGS, GLOBAL_ARGS } from "../../client/client-flags.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { openBucketSource } from "../../query/bucket/bucket.ts";
+import { openRemoteSource } from "../../query/remote-source.ts";
+import { buildUnlimitedQuery } from "../../query/user-query.ts";
 import { rulerNetwork } from "../../server/ruler/ruler-network.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { Output } from "../../terminal/output.ts";
@@ -99,7 +93,7 @@ async function run(flags: Flags): Promise<number> {
     remoteWrite ? REMOTE_WRITE_WINDOW_MS : DAY_MS,
   );
   const ranges = [...splitRange(fullRange, windowMs)];
-  const runQuery = await createQuerier(flags);
+  const source = await openRemoteSource(parseRemoteLocation(flags));
   const progress = new Progress("backfill", {
     quiet: flags.isEnabled("quiet"),
     unit: "samples",
@@ -114,10 +108,13 @@ async function run(flags: Flags): Promise<number> {
   }
 
   async function evaluateRule(recording: Recording, range: BackfillRange) {
-    const series = await evaluateRange(recording, range, async (request) => {
-      const response = await runQuery(request);
-      throwIfIncomplete(response.warnings);
-      for (const note of response.warnings) console.error(`warning: ${note}`);
+    const series = await evaluateRange(recording, range, async ({ query, stepMs, ...window }) => {
+      const response = await source.runQuery({
+        ...buildUnlimitedQuery(query, window),
+        step: msToNs(stepMs),
+      });
+      if (response.kind !== "metric") throw new Error("the rule is not a metric query");
+      for (const note of response.diagnostics.warnings) console.error(`warning: ${note}`);
       return response.result;
     }).catch((cause) => {
       throw new Error(
@@ -172,29 +169,6 @@ async function loadRecordingRules(flags: Flags): Promise<Recording[]> {
     .filter(({ rule }) => rule.record !== "");
   if (recordings.length === 0) throw new Error("the files have no recording rules");
   return recordings;
-}
-
-async function createQuerier(
-  flags: Flags,
-): Promise<(request: RangeRequest) => Promise<QueryOutput>> {
-  const location = parseRemoteLocation(flags);
-  if (location.kind === "bucket") {
-    const { createQuerier, tenant } = await openBucketSource(location);
-    const query = createQuerier();
-    return (request) => query.prepare([tenant], request).run(new AbortController().signal);
-  }
-  const client = new Client(location, "Query failed");
-  return async ({ query, start, end, stepMs }) => {
-    const params = new URLSearchParams({
-      query,
-      start: `${start}`,
-      end: `${end}`,
-      step: `${stepMs}ms`,
-    });
-    return parseQuerierResponse(
-      (await client.get("/loki/api/v1/query_range", params)) as QuerierJsonResponse,
-    );
-  };
 }
 
 const MAX_SAMPLES_PER_WRITE = 2000;
