@@ -4,14 +4,10 @@
  * announce this through `/ingester/prepare_shutdown`, which creates a marker file. The file
  * survives a crash, and is removed after the flush.
  */
-import { mkdir, open, rm, stat } from "node:fs/promises";
+import { rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import {
-  ignoreErrorCodes,
-  syncFolder,
-  syncNewFolders,
-  wrapDiskErrors,
-} from "../../../adapters/disk/files.ts";
+import { ignoreErrorCodes, syncFolder, wrapDiskErrors } from "../../../adapters/disk/files.ts";
+import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { ShutdownMarker } from "../../../core/server/http/services.ts";
 
@@ -32,14 +28,6 @@ export function openShutdownMarker(folder: string, meter: Meter): ShutdownMarker
     return found !== undefined;
   }
 
-  async function write(): Promise<void> {
-    const firstCreatedFolder = await mkdir(folder, { recursive: true });
-    await syncNewFolders(folder, firstCreatedFolder);
-    const file = await open(path, "w");
-    await file.sync().finally(() => file.close());
-    await syncFolder(folder);
-  }
-
   async function remove(): Promise<void> {
     await rm(path, { force: true });
     // If the folder does not exist, there was no marker to remove.
@@ -48,7 +36,8 @@ export function openShutdownMarker(folder: string, meter: Meter): ShutdownMarker
 
   return {
     isSet,
-    set: () => wrapDiskErrors(path, write()).then(() => updateGauge(true)),
+    set: () =>
+      new DiskObjectStore(folder).put(FILE, new Uint8Array()).then(() => updateGauge(true)),
     clear: () => wrapDiskErrors(path, remove()).then(() => updateGauge(false)),
   };
 }
