@@ -87,11 +87,9 @@ function parseDefault(type: KeyType, defaultValue: DefaultText): Value | undefin
 const PARSED_DEFAULTS = new Map<string, Value>();
 
 function parseScalarDefault(type: keyof typeof SCALARS, text: string): Value {
-  const cached = PARSED_DEFAULTS.get(`${type} ${text}`);
-  if (cached !== undefined) return cached;
-  const value = SCALARS[type].parseFlag(text);
-  PARSED_DEFAULTS.set(`${type} ${text}`, value);
-  return value;
+  return PARSED_DEFAULTS.getOrInsertComputed(`${type} ${text}`, () =>
+    SCALARS[type].parseFlag(text),
+  );
 }
 
 export function isScalar(type: KeyType): type is Exclude<ScalarType, "strings" | "free"> {

@@ -71,8 +71,7 @@ function ignoredKeyWarnings(limits: ReadonlyMap<string, Layer>): string[] {
   for (const [tenant, layer] of limits) {
     const keys = Array.from(layer.keys(), (path) => KEYS.get(path)!);
     for (const warning of ignoredAndDeprecatedWarnings([layer], keys)) {
-      if (!tenantsByWarning.has(warning)) tenantsByWarning.set(warning, []);
-      tenantsByWarning.get(warning)!.push(tenant);
+      tenantsByWarning.getOrInsert(warning, []).push(tenant);
     }
   }
   return Array.from(

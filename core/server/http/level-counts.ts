@@ -33,11 +33,9 @@ export async function* countLevelsByStep(
         if (current !== undefined) completed.push(current);
         current = { time: time - (time % step), levels: new Map() };
       }
-      let labelLevel = levelByLabels.get(labels);
-      if (labelLevel === undefined) {
-        labelLevel = levelFromLabels(labels, names);
-        levelByLabels.set(labels, labelLevel);
-      }
+      const labelLevel = levelByLabels.getOrInsertComputed(labels, () =>
+        levelFromLabels(labels, names),
+      );
       const level = labelLevel === "" ? detectLevel(line, names) : labelLevel;
       current.levels.set(level, (current.levels.get(level) ?? 0) + 1);
     }

@@ -38,8 +38,7 @@ export class EntryList {
     writeRangeKey: (out: ByteWriter) => void,
     writeValue: (out: ByteWriter) => void,
   ): void {
-    let rowKeyId = this.#idsByRowKey.get(row);
-    if (rowKeyId === undefined) this.#idsByRowKey.set(row, (rowKeyId = this.#idsByRowKey.size + 1));
+    const rowKeyId = this.#idsByRowKey.getOrInsertComputed(row, () => this.#idsByRowKey.size + 1);
     this.#add(rowKeyId, row, writeRangeKey, writeValue);
   }
 

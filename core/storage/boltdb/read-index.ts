@@ -168,12 +168,7 @@ class BoltIndexConverter {
   }
 
   #internText(text: string): number {
-    let number = this.#textNumbers.get(text);
-    if (number === undefined) {
-      number = this.#texts.push(text) - 1;
-      this.#textNumbers.set(text, number);
-    }
-    return number;
+    return this.#textNumbers.getOrInsertComputed(text, () => this.#texts.push(text) - 1);
   }
 
   write(onlyTenant: string | undefined): Uint8Array {

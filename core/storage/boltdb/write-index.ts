@@ -142,9 +142,7 @@ export class IndexEntries {
   }
 
   #hashValue(value: string): string {
-    let hash = this.#hashes.get(value);
-    if (hash === undefined) this.#hashes.set(value, (hash = hashText(value)));
-    return hash;
+    return this.#hashes.getOrInsertComputed(value, () => hashText(value));
   }
 
   #add(row: string, range: string, value: (out: ByteWriter) => void): void {

@@ -47,11 +47,10 @@ export async function writeTargetIndex(
   const writers = new Map<string, { writer: IndexWriter; day: number }>();
   for (const { labels, fingerprint, ref } of written) {
     for (const { name, number, period } of tablesFor(target.schema, ref.fromMs, ref.throughMs)) {
-      let table = writers.get(name);
-      if (table === undefined) {
-        table = { writer: new IndexWriter({ version: getIndexVersion(period) }), day: number };
-        writers.set(name, table);
-      }
+      const table = writers.getOrInsertComputed(name, () => ({
+        writer: new IndexWriter({ version: getIndexVersion(period) }),
+        day: number,
+      }));
       table.writer.add(labels, fingerprint, [ref]);
     }
   }

@@ -198,10 +198,9 @@ async function groupChunksIntoJobs(
     for (const { table, day, schemaTable } of tables.findTables(fromMs, throughMs)) {
       if (options.owns?.(table) === false) continue;
       const jobKey = `${table}/${tenant}`;
-      const job = jobs.get(jobKey);
-      if (job === undefined) jobs.set(jobKey, { table, day, tenant, schemaTable, rows: [row] });
+      const { rows } = jobs.getOrInsert(jobKey, { table, day, tenant, schemaTable, rows: [] });
       // The same chunk may be stored under two naming schemes; add it only once.
-      else if (job.rows.at(-1) !== row) job.rows.push(row);
+      if (rows.at(-1) !== row) rows.push(row);
     }
   }
   return { chunks, jobs };

@@ -106,12 +106,7 @@ export class ChunkRefTable {
   }
 
   #internTenant(tenant: string): number {
-    let number = this.#tenantNumbers.get(tenant);
-    if (number === undefined) {
-      number = this.#tenants.push(tenant) - 1;
-      this.#tenantNumbers.set(tenant, number);
-    }
-    return number;
+    return this.#tenantNumbers.getOrInsertComputed(tenant, () => this.#tenants.push(tenant) - 1);
   }
 
   /** Returns the chunk's slot, or the empty slot where it belongs. */

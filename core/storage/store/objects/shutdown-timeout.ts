@@ -107,9 +107,9 @@ export class StoreCallTracker {
     const { signal: shutdownSignal } = this.#abort;
     const callerSignal = options?.signal;
     if (callerSignal === undefined) return { ...options, signal: shutdownSignal };
-    let signal = this.#combined.get(callerSignal);
-    if (signal === undefined)
-      this.#combined.set(callerSignal, (signal = deriveSignal(callerSignal, shutdownSignal)));
+    const signal = this.#combined.getOrInsertComputed(callerSignal, () =>
+      deriveSignal(callerSignal, shutdownSignal),
+    );
     return { ...options, signal };
   }
 }
