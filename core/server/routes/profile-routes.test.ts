@@ -93,8 +93,9 @@ function decodeProfile(bytes: Uint8Array) {
     .map((text) => new TextDecoder().decode(text as Uint8Array));
   const readMessages = (field: number) =>
     (profile.get(field) ?? []).map((message) => decodeFields(message as Uint8Array));
+  // A field that is left out is 0.
   const readNumber = (fields: ReturnType<typeof decodeFields>, field: number) =>
-    Number(fields.get(field)?.[0]);
+    Number(fields.get(field)?.[0] ?? 0);
   const functions = new Map(
     readMessages(PROFILE.function).map((fields) => [readNumber(fields, FUNCTION.id), fields]),
   );

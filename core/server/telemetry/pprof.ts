@@ -4,27 +4,32 @@
  * The stack is a list of location IDs, and a location is a line in a function. Strings are stored
  * as indexes into a table whose first entry is "".
  */
-import { ProtoWriter } from "../../lib/bytes/proto.ts";
+import { type MessageInit, message, repeated } from "../../cluster/rpc/message.ts";
+import { bytes, int64, string, uint } from "../../cluster/rpc/scalars.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Frame } from "../../ports/profiler.ts";
 
-// The protobuf field numbers of each message.
-const PROFILE = {
-  sampleType: 1,
-  sample: 2,
-  location: 4,
-  function: 5,
-  stringTable: 6,
-  time: 9,
-  duration: 10,
-  periodType: 11,
-  period: 12,
-};
-const VALUE_TYPE = { type: 1, unit: 2 };
-const SAMPLE = { locationIds: 1, values: 2 };
-const LOCATION = { id: 1, line: 4 };
-const LINE = { functionId: 1, lineNumber: 2 };
-const FUNCTION = { id: 1, name: 2, systemName: 3, file: 4 };
+const VALUE_TYPE = message({ type: [1, uint], unit: [2, uint] });
+const SAMPLE = message({ locationIds: [1, bytes], values: [2, bytes] });
+const LINE = message({ functionId: [1, uint], line: [2, uint] });
+const LOCATION = message({ id: [1, uint], line: [4, LINE] });
+const FUNCTION = message({
+  id: [1, uint],
+  name: [2, uint],
+  systemName: [3, uint],
+  file: [4, uint],
+});
+const PROFILE = message({
+  sampleTypes: [1, repeated(VALUE_TYPE)],
+  samples: [2, repeated(SAMPLE)],
+  locations: [4, repeated(LOCATION)],
+  functions: [5, repeated(FUNCTION)],
+  strings: [6, repeated(string)],
+  time: [9, int64],
+  durationNs: [10, uint],
+  periodType: [11, VALUE_TYPE],
+  period: [12, uint],
+});
 
 /** What a value measures and its unit, such as `["cpu", "nanoseconds"]`. */
 export type ValueType = readonly [type: string, unit: string];
@@ -47,86 +52,37 @@ export interface ProfileSample {
 }
 
 export function encodePprof(profile: Profile): Uint8Array<ArrayBuffer> {
-  const tables = new Tables();
-  const out = new ProtoWriter();
-  for (const type of profile.types) out.message(PROFILE.sampleType, tables.encodeValueType(type));
-  for (const { frames, values } of profile.samples) {
-    const ids = frames.map((frame) => tables.internLocation(frame));
-    out.message(
-      PROFILE.sample,
-      new ProtoWriter()
-        .bytes(SAMPLE.locationIds, encodePacked(ids))
-        .bytes(SAMPLE.values, encodePacked(values)),
-    );
-  }
-  for (const location of tables.locations) out.message(PROFILE.location, location);
-  for (const message of tables.functions) out.message(PROFILE.function, message);
-  // This interns strings, so it must run before the string table is written.
-  const periodType = profile.period && tables.encodeValueType(profile.period.type);
-  for (const text of tables.strings) out.string(PROFILE.stringTable, text);
-  out.int64(PROFILE.time, profile.time);
-  if (profile.durationNs !== undefined) out.uint(PROFILE.duration, profile.durationNs);
-  if (periodType !== undefined)
-    out.message(PROFILE.periodType, periodType).uint(PROFILE.period, profile.period!.value);
-  return out.take();
-}
-
-/** Interns the strings, functions and locations that samples refer to by id. */
-class Tables {
-  readonly locations: ProtoWriter[] = [];
-  readonly functions: ProtoWriter[] = [];
-  readonly #strings = new Map<string, number>([["", 0]]);
-  readonly #ids = new Map<string, number>();
-
-  get strings(): Iterable<string> {
-    return this.#strings.keys();
-  }
-
-  encodeValueType([type, unit]: ValueType): ProtoWriter {
-    return new ProtoWriter()
-      .uint(VALUE_TYPE.type, this.#internString(type))
-      .uint(VALUE_TYPE.unit, this.#internString(unit));
-  }
-
-  internLocation({ name, file, line }: Frame): number {
-    return this.#intern(`line ${line} ${file}\n${name}`, this.locations, (id) => {
-      const lineMessage = new ProtoWriter()
-        .uint(LINE.functionId, this.#internFunction(name, file))
-        .uint(LINE.lineNumber, line);
-      return new ProtoWriter().uint(LOCATION.id, id).message(LOCATION.line, lineMessage);
+  const strings = new Map([["", 0]]);
+  const functions = new Map<string, MessageInit<typeof FUNCTION> & { id: number }>();
+  const locations = new Map<string, MessageInit<typeof LOCATION> & { id: number }>();
+  const intern = (text: string): number => strings.getOrInsert(text, strings.size);
+  const toValueType = ([type, unit]: ValueType) => ({ type: intern(type), unit: intern(unit) });
+  // IDs start at 1.
+  const locate = ({ name, file, line }: Frame): number => {
+    const { id: functionId } = functions.getOrInsert(`${file}\n${name}`, {
+      id: functions.size + 1,
+      name: intern(name),
+      systemName: intern(name),
+      file: intern(file),
     });
-  }
-
-  #internFunction(name: string, file: string): number {
-    return this.#intern(`function ${file}\n${name}`, this.functions, (id) => {
-      const text = this.#internString(name);
-      const writer = new ProtoWriter()
-        .uint(FUNCTION.id, id)
-        .uint(FUNCTION.name, text)
-        .uint(FUNCTION.systemName, text);
-      return writer.uint(FUNCTION.file, this.#internString(file));
-    });
-  }
-
-  /**
-   * Returns the ID for `key`, which is its 1-based position in `list`. For a new key, the message
-   * from `make` is appended first.
-   */
-  #intern(key: string, list: ProtoWriter[], make: (id: number) => ProtoWriter): number {
-    const existing = this.#ids.get(key);
-    if (existing !== undefined) return existing;
-    const id = list.length + 1;
-    list.push(make(id));
-    this.#ids.set(key, id);
-    return id;
-  }
-
-  #internString(text: string): number {
-    const existing = this.#strings.get(text);
-    if (existing !== undefined) return existing;
-    this.#strings.set(text, this.#strings.size);
-    return this.#strings.size - 1;
-  }
+    const location = { id: locations.size + 1, line: { functionId, line } };
+    return locations.getOrInsert(`${functionId} ${line}`, location).id;
+  };
+  return PROFILE.encode({
+    sampleTypes: profile.types.map(toValueType),
+    samples: profile.samples.map(({ frames, values }) => ({
+      locationIds: encodePacked(frames.map(locate)),
+      values: encodePacked(values),
+    })),
+    periodType: profile.period && toValueType(profile.period.type),
+    period: profile.period?.value ?? 0,
+    time: profile.time,
+    durationNs: profile.durationNs ?? 0,
+    // The tables come last, because the fields above fill them.
+    locations: [...locations.values()],
+    functions: [...functions.values()],
+    strings: [...strings.keys()],
+  });
 }
 
 function encodePacked(values: readonly number[]): Uint8Array {
