@@ -15,7 +15,12 @@ const SEPARATORS = /[\u2028\u2029]/g;
 export function quoteJson(text: string): string {
   // Fast path for label names and values, of which a response may have a million.
   if (isPlain(text)) return `"${text}"`;
-  return escapeHtmlInJson(JSON.stringify(text));
+  return toGoJson(text);
+}
+
+/** Encodes a value with the same escapes. */
+export function toGoJson(value: unknown): string {
+  return escapeHtmlInJson(JSON.stringify(value));
 }
 
 /** Applies the same escapes to text that is already JSON. */

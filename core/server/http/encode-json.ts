@@ -3,12 +3,7 @@
  * one string.
  */
 import { formatFloat } from "../../lib/go/float.ts";
-import {
-  escapeHtmlInJson,
-  jsonLabels,
-  jsonStreamLabels,
-  quoteJson,
-} from "../../lib/go/json-text.ts";
+import { jsonLabels, jsonStreamLabels, quoteJson, toGoJson } from "../../lib/go/json-text.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
 import {
@@ -170,7 +165,7 @@ function encodePlainBatch(entries: readonly ResultEntry[], first: number): Encod
     chars += digits.length + line.length;
   }
   // The slice removes the outer brackets, because all batches of a stream go into one array.
-  return { text: escapeHtmlInJson(JSON.stringify(pairs)).slice(1, -1), count: pairs.length };
+  return { text: toGoJson(pairs).slice(1, -1), count: pairs.length };
 }
 
 /**

@@ -3,9 +3,8 @@
  * of head blocks (lines not yet compressed) are reported under `ingester`, and reads of compressed
  * blocks under `querier`. Counters that lokits does not track are 0.
  */
-import { formatFloat } from "../../lib/go/float.ts";
+import { toGoJson } from "../../lib/go/json-text.ts";
 import type { QueryStats } from "../../ports/query-service.ts";
-import { warningsMember } from "./warnings.ts";
 
 /**
  * `entries` counts the result's lines or samples. `blocks` and `warnings` are lokits extensions;
@@ -21,7 +20,7 @@ export function encodeQueryStats(
   const lines = scan.headLines + scan.decompressedLines + scan.indexedLines;
   const execSeconds = stats.execMs / 1000;
   const perSecond = (total: number) => (execSeconds > 0 ? Math.trunc(total / execSeconds) : 0);
-  const summary = encodeNumbers({
+  const summary = {
     bytesProcessedPerSecond: perSecond(bytes),
     linesProcessedPerSecond: perSecond(lines),
     totalBytesProcessed: bytes,
@@ -34,50 +33,35 @@ export function encodeQueryStats(
     shards: stats.shards,
     totalPostFilterLines: scan.postFilterLines,
     totalStructuredMetadataBytesProcessed: scan.decompressedMetadataBytes,
-  });
-  const querier = encodeStore({
-    chunksRef: scan.chunksRef,
-    chunksDownloaded: scan.chunksDownloaded,
-    downloadNs: Math.round(scan.chunksDownloadMs * 1e6),
-    decompressedBytes: scan.decompressedBytes,
-    decompressedLines: scan.decompressedLines,
-    compressedBytes: scan.compressedBytes,
-    duplicates: scan.duplicates,
-    postFilterLines: scan.postFilterLines,
-    metadataBytes: scan.decompressedMetadataBytes,
-  });
-  const ingester = encodeNumbers({
+  };
+  const ingester = {
     totalReached: scan.ingesterChunks > 0 ? 1 : 0,
     totalChunksMatched: scan.ingesterChunks,
     totalBatches: 0,
     totalLinesSent: 0,
-  });
-  const head = encodeStore({ headBytes: scan.headBytes, headLines: scan.headLines });
-  const members = [
-    `"summary":${summary}`,
-    `"querier":{"store":${querier}}`,
-    `"ingester":${appendMember(ingester, "store", head)}`,
-    `"cache":${encodeCaches(scan)}`,
-  ];
+    store: describeStore({ headBytes: scan.headBytes, headLines: scan.headLines }),
+  };
+  // The request counters count reads from the object store, which are the cache misses. The cache of
+  // lokits' index segments is reported under Loki's `index` key.
+  const cache = {
+    chunk: describeCache(scan.chunkCacheHits, scan.chunkRequests),
+    index: describeCache(scan.segmentCacheHits, scan.segmentRequests),
+    result: describeCache(0, 0),
+    statsResult: describeCache(0, 0),
+  };
   const blocks = { read: scan.blocksRead, skipped: scan.blocksSkipped };
-  if (blocks.read + blocks.skipped > 0) members.push(`"blocks":${encodeNumbers(blocks)}`);
-  if (warnings.length > 0) members.push(warningsMember(warnings));
-  return `{${members.join(",")}}`;
+  return toGoJson({
+    summary,
+    querier: { store: describeStore({ ...scan, headBytes: 0, headLines: 0 }) },
+    ingester,
+    cache,
+    blocks: blocks.read + blocks.skipped > 0 ? blocks : undefined,
+    warnings: warnings.length > 0 ? warnings : undefined,
+  });
 }
 
-/**
- * Encodes the cache statistics. The cache of lokits' index segments is reported under Loki's
- * `index` key.
- */
-function encodeCaches(scan: QueryStats["scan"]): string {
-  // The request counters count reads from the object store, which are the cache misses.
-  const chunk = encodeCache(scan.chunkCacheHits, scan.chunkRequests);
-  const index = encodeCache(scan.segmentCacheHits, scan.segmentRequests);
-  return `{"chunk":${chunk},"index":${index},"result":${encodeCache(0, 0)},"statsResult":${encodeCache(0, 0)}}`;
-}
-
-function encodeCache(hits: number, misses: number): string {
-  return encodeNumbers({
+function describeCache(hits: number, misses: number): object {
+  return {
     entriesFound: hits,
     entriesRequested: hits + misses,
     entriesStored: 0,
@@ -85,49 +69,24 @@ function encodeCache(hits: number, misses: number): string {
     bytesSent: 0,
     requests: hits + misses,
     downloadTime: 0,
-  });
+  };
 }
 
-interface StoreStats {
-  readonly chunksRef?: number;
-  readonly chunksDownloaded?: number;
-  readonly downloadNs?: number;
-  readonly headBytes?: number;
-  readonly headLines?: number;
-  readonly decompressedBytes?: number;
-  readonly decompressedLines?: number;
-  readonly compressedBytes?: number;
-  readonly duplicates?: number;
-  readonly postFilterLines?: number;
-  readonly metadataBytes?: number;
-}
-
-function encodeStore(stats: StoreStats): string {
-  const chunk = encodeNumbers({
-    headChunkBytes: stats.headBytes ?? 0,
-    headChunkLines: stats.headLines ?? 0,
-    decompressedBytes: stats.decompressedBytes ?? 0,
-    decompressedLines: stats.decompressedLines ?? 0,
-    compressedBytes: stats.compressedBytes ?? 0,
-    totalDuplicates: stats.duplicates ?? 0,
-    postFilterLines: stats.postFilterLines ?? 0,
-    headChunkStructuredMetadataBytes: 0,
-    decompressedStructuredMetadataBytes: stats.metadataBytes ?? 0,
-  });
-  const totals = encodeNumbers({
-    totalChunksRef: stats.chunksRef ?? 0,
-    totalChunksDownloaded: stats.chunksDownloaded ?? 0,
-    chunksDownloadTime: stats.downloadNs ?? 0,
-  });
-  return appendMember(totals, "chunk", chunk);
-}
-
-function encodeNumbers(numbers: Readonly<Record<string, number>>): string {
-  const members = Object.entries(numbers).map(([name, value]) => `"${name}":${formatFloat(value)}`);
-  return `{${members.join(",")}}`;
-}
-
-/** Inserts a member before the closing brace of a non-empty JSON object. */
-function appendMember(objectJson: string, name: string, valueJson: string): string {
-  return `${objectJson.slice(0, -1)},"${name}":${valueJson}}`;
+function describeStore(scan: Partial<QueryStats["scan"]>): object {
+  return {
+    totalChunksRef: scan.chunksRef ?? 0,
+    totalChunksDownloaded: scan.chunksDownloaded ?? 0,
+    chunksDownloadTime: Math.round((scan.chunksDownloadMs ?? 0) * 1e6),
+    chunk: {
+      headChunkBytes: scan.headBytes ?? 0,
+      headChunkLines: scan.headLines ?? 0,
+      decompressedBytes: scan.decompressedBytes ?? 0,
+      decompressedLines: scan.decompressedLines ?? 0,
+      compressedBytes: scan.compressedBytes ?? 0,
+      totalDuplicates: scan.duplicates ?? 0,
+      postFilterLines: scan.postFilterLines ?? 0,
+      headChunkStructuredMetadataBytes: 0,
+      decompressedStructuredMetadataBytes: scan.decompressedMetadataBytes ?? 0,
+    },
+  };
 }

@@ -4,7 +4,7 @@
  * "parts", which share its ID and each cover a portion of its time range.
  */
 
-import { quoteJson } from "../../lib/go/json-text.ts";
+import { quoteJson, toGoJson } from "../../lib/go/json-text.ts";
 import type { DeleteReceipt, DeleteRequest } from "../../model/delete-request.ts";
 import { BadRequest, LimitExceeded } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
@@ -155,8 +155,8 @@ export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
       throw new BadRequest("for_querytime_filtering needs the permission admin", { status: 403 });
     const stored = await (forQueries ? deps.listActive(tenant) : requests.list(tenant));
     const parts = hidesQueries ? stored.map((part) => ({ ...part, query: HIDDEN_QUERY })) : stored;
-    const items = groupByRequest(parts).map((group) => formatRequest(group, deps.cancelPeriodMs));
-    return resultResponse(`[${items.join(",")}]`);
+    const items = groupByRequest(parts).map((group) => describeRequest(group, deps.cancelPeriodMs));
+    return resultResponse(toGoJson(items));
   }
 
   async function cancel(call: RouteCall): Promise<Response> {
@@ -215,21 +215,22 @@ function groupByRequest(parts: readonly DeleteRequest[]): DeleteRequest[][] {
   return groups.sort(([a], [b]) => a!.createdMs - b!.createdMs);
 }
 
-function formatRequest(parts: readonly DeleteRequest[], cancelPeriodMs: number): string {
+function describeRequest(parts: readonly DeleteRequest[], cancelPeriodMs: number): object {
   const { id, query, createdMs, author } = parts[0]!;
-  const start = Math.min(...parts.map(({ startMs }) => startMs));
-  const end = Math.max(...parts.map(({ endMs }) => endMs));
   const receipts = parts.flatMap(({ receipt }) => receipt ?? []);
   const status = formatStatus(parts);
-  // `cancel_until` is a lokits extension: no line is removed before that time.
-  const cancelUntilMember =
-    status === "received" ? `,"cancel_until":${(createdMs + cancelPeriodMs) / 1000}` : "";
-  return (
-    `{"request_id":${quoteJson(id)},"start_time":${start / 1000},"end_time":${end / 1000},` +
-    `"query":${quoteJson(query)},"status":"${status}","created_at":${createdMs / 1000}${cancelUntilMember}` +
-    (author === undefined ? "" : `,"author":${quoteJson(author)}`) +
-    `${receipts.length === 0 ? "" : `,"receipt":${formatReceipt(receipts)}`}}`
-  );
+  return {
+    request_id: id,
+    start_time: Math.min(...parts.map(({ startMs }) => startMs)) / 1000,
+    end_time: Math.max(...parts.map(({ endMs }) => endMs)) / 1000,
+    query,
+    status,
+    created_at: createdMs / 1000,
+    // `cancel_until` is a lokits extension: no line is removed before that time.
+    cancel_until: status === "received" ? (createdMs + cancelPeriodMs) / 1000 : undefined,
+    author,
+    receipt: receipts.length === 0 ? undefined : sumReceipts(receipts),
+  };
 }
 
 function formatStatus(parts: readonly DeleteRequest[]): string {
@@ -240,15 +241,15 @@ function formatStatus(parts: readonly DeleteRequest[]): string {
     : `${Math.floor((100 * doneCount) / parts.length)}% Complete`;
 }
 
-/** Formats the totals of all processed parts. The receipt is a lokits extension. */
-function formatReceipt(receipts: readonly DeleteReceipt[]): string {
+/** Returns the totals of all processed parts. The receipt is a lokits extension. */
+function sumReceipts(receipts: readonly DeleteReceipt[]): object {
   const sum = (key: keyof DeleteReceipt) =>
     receipts.reduce((total, receipt) => total + receipt[key], 0);
-  return JSON.stringify({
+  return {
     processed_at: Math.max(...receipts.map(({ processedMs }) => processedMs)) / 1000,
     lines_matched: sum("linesMatched"),
     lines_removed: sum("linesRemoved"),
     chunks_removed: sum("chunksRemoved"),
     chunks_rewritten: sum("chunksRewritten"),
-  });
+  };
 }

@@ -8,7 +8,7 @@ import { type DetectedField, FieldDetector } from "../../analysis/patterns/field
 import { normalizeFieldValue } from "../../analysis/patterns/field-type.ts";
 import { compareText } from "../../lib/bytes/text.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
-import { quoteJson } from "../../lib/go/json-text.ts";
+import { toGoJson } from "../../lib/go/json-text.ts";
 import { parseLogQuery, parseSelector } from "../../logql/syntax/parse.ts";
 import type { Labels } from "../../model/labels.ts";
 import { resultBytes } from "../../model/result.ts";
@@ -55,11 +55,11 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
     const { result, warnings } = await readRequest.executeWithWarnings((warn, signal) =>
       readRequest.service.series(readRequest.tenants, { ...request, warn }, signal),
     );
-    const items = countDistinctValues(result).map(
-      ([name, count]) => `{"label":${quoteJson(name)},"cardinality":${count}}`,
+    const detectedLabels = countDistinctValues(result);
+    return resultResponse(
+      toGoJson(detectedLabels.length === 0 ? {} : { detectedLabels }),
+      warnings,
     );
-    const list = items.join(",");
-    return resultResponse(items.length === 0 ? "{}" : `{"detectedLabels":[${list}]}`, warnings);
   }
 
   /** Detects fields in the newest `line_limit` lines of the query. */
@@ -94,11 +94,8 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
     const limit = parseFieldLimit(readRequest.form);
     const { fields, warnings } = await detectFields(readRequest, limit);
     const items = [...fields.values()].sort((a, b) => compareText(a.label, b.label));
-    const list = items.map(encodeField).join(",");
-    return resultResponse(
-      fields.size === 0 ? "{}" : `{"fields":[${list}],"limit":${limit}}`,
-      warnings,
-    );
+    const body = fields.size === 0 ? {} : { fields: items.map(describeField), limit };
+    return resultResponse(toGoJson(body), warnings);
   }
 
   async function handleFieldValues(call: RouteCall): Promise<Response> {
@@ -187,7 +184,7 @@ function parseFieldLimit(form: Form): number {
 }
 
 /** Returns each label name with its number of distinct values, sorted by name. */
-function countDistinctValues(series: readonly Labels[]): [name: string, values: number][] {
+function countDistinctValues(series: readonly Labels[]): { label: string; cardinality: number }[] {
   const values = new Map<string, Set<string>>();
   for (const labels of series) {
     for (const [name, value] of labels) {
@@ -195,19 +192,19 @@ function countDistinctValues(series: readonly Labels[]): [name: string, values: 
     }
   }
   return [...values]
-    .map(([name, { size }]): [string, number] => [name, size])
-    .sort(([a], [b]) => compareText(a, b));
+    .map(([label, { size }]) => ({ label, cardinality: size }))
+    .sort((a, b) => compareText(a.label, b.label));
 }
 
 /**
  * Structured metadata has `"parsers":null`, by which Grafana distinguishes it from parsed fields.
  */
-function encodeField({ label, type, values, parsers, jsonPath }: DetectedField): string {
-  const path = jsonPath === undefined ? "" : `,"jsonPath":[${jsonPath.map(quoteJson).join(",")}]`;
-  const parsersJson =
-    parsers === undefined ? "null" : `[${[...parsers].sort().map(quoteJson).join(",")}]`;
-  return (
-    `{"label":${quoteJson(label)},"type":"${type ?? "string"}","cardinality":${values.size},` +
-    `"parsers":${parsersJson}${path}}`
-  );
+function describeField({ label, type, values, parsers, jsonPath }: DetectedField): object {
+  return {
+    label,
+    type: type ?? "string",
+    cardinality: values.size,
+    parsers: parsers === undefined ? null : [...parsers].sort(),
+    jsonPath,
+  };
 }
