@@ -42,8 +42,11 @@ function parseGoUint(text: string): bigint | undefined {
 }
 
 /** Implements strconv.ParseInt(text, 10, 64). Returns the error message on failure. */
-export function parseDecimal(text: string): bigint | string {
-  const errorPrefix = `strconv.ParseInt: parsing ${quote(text)}`;
+export function parseDecimal(
+  text: string,
+  goFunction: "Atoi" | "ParseInt" = "ParseInt",
+): bigint | string {
+  const errorPrefix = `strconv.${goFunction}: parsing ${quote(text)}`;
   if (!/^[+-]?\d+$/.test(text)) return `${errorPrefix}: invalid syntax`;
   if (text.replace(/^[+-]?0*/, "").length > MAX_DIGITS) return `${errorPrefix}: value out of range`;
   const value = BigInt(text.replace(/^\+/, ""));

@@ -5,6 +5,7 @@
 
 import { parsePromDuration } from "../../lib/go/duration.ts";
 import { parseGoFloat } from "../../lib/go/float.ts";
+import { parseDecimal } from "../../lib/go/integer.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { parseRfc3339 } from "../../lib/go/rfc3339.ts";
 import { BadRequest } from "../../model/errors.ts";
@@ -261,12 +262,7 @@ function parseSecondsOrDuration(text: string): bigint | undefined {
 
 /** Parses a decimal 64-bit integer. Errors have the messages of the given Go strconv function. */
 function parseInteger(text: string, goFunction: "Atoi" | "ParseInt"): bigint {
-  if (!/^[+-]?\d+$/.test(text)) {
-    throw new BadRequest(`strconv.${goFunction}: parsing ${quote(text)}: invalid syntax`);
-  }
-  const value = BigInt(text.replace("+", ""));
-  if (value > MAX_INT64 || value < -MAX_INT64 - 1n) {
-    throw new BadRequest(`strconv.${goFunction}: parsing ${quote(text)}: value out of range`);
-  }
+  const value = parseDecimal(text, goFunction);
+  if (typeof value === "string") throw new BadRequest(value);
   return value;
 }
