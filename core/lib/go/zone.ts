@@ -58,14 +58,7 @@ class DatabaseZone implements Zone {
     this.name = name;
     this.#formatter = new Intl.DateTimeFormat("en-US", {
       timeZone: name,
-      hourCycle: "h23",
-      era: "short",
-      year: "numeric",
-      month: "numeric",
-      day: "numeric",
-      hour: "numeric",
-      minute: "numeric",
-      second: "numeric",
+      timeZoneName: "longOffset",
     });
   }
 
@@ -82,19 +75,13 @@ class DatabaseZone implements Zone {
     return offset;
   }
 
-  /** Computes the offset as the local time, read as UTC, minus the timestamp. */
+  /** The formatted time ends in an offset such as `GMT-03:30`, or in `GMT` alone. */
   #computeOffsetSeconds(unixSeconds: number): number {
-    const parts = new Map<string, string>();
-    for (const { type, value } of this.#formatter.formatToParts(unixSeconds * 1000)) {
-      parts.set(type, value);
-    }
-    const part = (type: string) => Number(parts.get(type));
-    // Intl counts years BC backwards from 1, whereas Date calls 1 BC the year 0.
-    const year = parts.get("era")?.startsWith("B") ? 1 - part("year") : part("year");
-    const local = new Date(0);
-    local.setUTCFullYear(year, part("month") - 1, part("day"));
-    local.setUTCHours(part("hour"), part("minute"), part("second"));
-    return local.getTime() / 1000 - unixSeconds;
+    const text = this.#formatter.format(unixSeconds * 1000);
+    const [, sign, hours, minutes, seconds = 0] =
+      /([+\u2212-])(\d\d):(\d\d)(?::(\d\d))?$/.exec(text) ?? [];
+    const size = 3600 * Number(hours ?? 0) + 60 * Number(minutes ?? 0) + Number(seconds);
+    return sign === "+" || size === 0 ? size : -size;
   }
 }
 
