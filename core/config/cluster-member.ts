@@ -65,7 +65,5 @@ export function checkJoinFlag(config: Config, isDefaultServer: boolean): void {
     problems.push(
       "--join needs a --store that all members share, such as s3://logs: `lokits compact migrate` copies a server's logs there",
     );
-  if (problems.length === 0) return;
-  const listed = problems.map((text) => ({ text }));
-  throw new ConfigError("flag", problems.join("\n"), listed);
+  if (problems.length > 0) throw new ConfigError("flag", problems.join("\n"));
 }

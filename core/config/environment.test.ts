@@ -106,13 +106,10 @@ test("all invalid variables are reported together, without their values", () => 
     (error) => {
       assert.ok(error instanceof ConfigError);
       assert.equal(error.kind, "flag");
-      assert.deepEqual(
-        error.problems.map(({ text }) => text),
-        [
-          "invalid value for the variable LOKITS_SERVER_HTTP_LISTEN_PORT: parse error",
-          "invalid value for the variable LOKITS_VERIFY_CONFIG: parse error",
-        ],
-      );
+      assert.deepEqual(error.message.split("\n"), [
+        "invalid value for the variable LOKITS_SERVER_HTTP_LISTEN_PORT: parse error",
+        "invalid value for the variable LOKITS_VERIFY_CONFIG: parse error",
+      ]);
       return true;
     },
   );

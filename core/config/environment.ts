@@ -98,11 +98,7 @@ export function readEnvironment(environment: Environment): EnvironmentSettings {
     }
   }
   if (problems.length === 0) return { layer, process, warnings };
-  throw new ConfigError(
-    "flag",
-    problems.join("\n"),
-    problems.map((text) => ({ text })),
-  );
+  throw new ConfigError("flag", problems.join("\n"));
 }
 
 function parseKeyValue({ type }: Key, text: string): Value {

@@ -164,6 +164,5 @@ function createFlagError(text: string, dashes = "-"): ConfigError {
   return new ConfigError(
     "flag",
     `${text}\nRun with ${dashes}help to get list of available parameters`,
-    [{ text }],
   );
 }

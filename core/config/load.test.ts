@@ -5,6 +5,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { ConfigError } from "./config-error.ts";
 import { type LoadedConfig, loadConfig } from "./load.ts";
+import { listProblems } from "./testing/list-problems.ts";
 
 const SCHEMA = `
 schema_config:
@@ -44,10 +45,7 @@ function testRejects(
   test(`${name} is rejected`, async () => {
     await assert.rejects(load(text, ...args), (error) => {
       assert.ok(error instanceof ConfigError);
-      assert.deepEqual(
-        error.problems.map(({ text }) => text),
-        expected,
-      );
+      assert.deepEqual(listProblems(error), expected);
       return true;
     });
   });

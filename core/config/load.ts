@@ -8,10 +8,11 @@
  */
 
 import { splitList } from "../lib/text/split-list.ts";
+import type { SourcePosition } from "../model/source-position.ts";
 import { checkJoinFlag, createMemberLayer, type OwnAddress } from "./cluster-member.ts";
 import { DRILLDOWN_LAYER, inferDefaults, NOTHING_INFERRED } from "./compatibility.ts";
 import { Config } from "./config.ts";
-import { ConfigError, type ConfigProblem } from "./config-error.ts";
+import { ConfigError } from "./config-error.ts";
 import {
   configuredStore,
   createDetectedLayer,
@@ -170,9 +171,9 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
   if (file.problems.length > 0 && (!verify || file.hasSyntaxError))
     throw createParseError(fileName, file, expand);
   if (problems.length > 0 || file.problems.length > 0) {
+    if (!verify) throw new ConfigError("values", problems.join("\n"));
     const located = locateProblems(problems, file, (layer) => resolveWithFile(layer).problems);
-    if (verify) throw createVerifyError(fileName, [...file.problems, ...located], variableWarnings);
-    throw new ConfigError("values", problems.join("\n"), located);
+    throw createVerifyError(fileName, [...file.problems, ...located], variableWarnings);
   }
 
   // Other commands may see LOKITS_JOIN without the server's remaining settings.
@@ -342,7 +343,7 @@ function undefinedWhenAbsent(fileName: string, error: unknown): undefined {
   const reason = error instanceof Error ? error.message : String(error);
   // The system's error for a directory does not name the path.
   const text = reason.includes(fileName) ? reason : `${fileName}: ${reason}`;
-  throw new ConfigError("file", `failed parsing config: ${text}`, [{ text }]);
+  throw new ConfigError("file", `failed parsing config: ${text}`);
 }
 
 async function parseFileText(
@@ -355,7 +356,7 @@ async function parseFileText(
     if (expand) expanded = expandEnvironment(text, env, (warning) => warnings.push(warning));
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    throw new ConfigError("file", `failed parsing config: ${reason}`, [{ text: reason }]);
+    throw new ConfigError("file", `failed parsing config: ${reason}`);
   }
   // Imported lazily, because the YAML package takes a tenth of the start-up time.
   const { readFileLayer } = await import("./file.ts");
@@ -363,6 +364,8 @@ async function parseFileText(
 }
 
 // Formats the errors of an invalid configuration file.
+
+type ConfigProblem = { readonly text: string } & Partial<SourcePosition>;
 
 /** Lists all problems as `file:line:column`, for `-verify-config`. */
 function createVerifyError(
@@ -378,7 +381,6 @@ function createVerifyError(
   return new ConfigError(
     "file",
     [`${fileName} has ${count}:`, ...lines, ...variableWarnings].join("\n"),
-    problems,
   );
 }
 
@@ -388,16 +390,15 @@ function createParseError(
   file: FileLayer,
   expand: boolean,
 ): ConfigError {
-  const problems = file.problems.map(({ line, column, text }) => {
-    return { line, column, text: `line ${line}: ${text}` };
-  });
-  const lines = problems.map((problem) => problem.text);
+  const lines = file.problems.map(({ line, column, text }) =>
+    file.hasSyntaxError ? `line ${line}: ${text} (column ${column})` : `  line ${line}: ${text}`,
+  );
   const details = file.hasSyntaxError
-    ? `yaml: ${problems.map(({ text, column }) => `${text} (column ${column})`).join("; ")}`
-    : `yaml: unmarshal errors:\n${lines.map((line) => `  ${line}`).join("\n")}`;
+    ? `yaml: ${lines.join("; ")}`
+    : `yaml: unmarshal errors:\n${lines.join("\n")}`;
   const hint = expand ? "" : EXPAND_HINT;
   const message = `failed parsing config: ${fileName ?? "built in"}: ${details}${hint}`;
-  return new ConfigError("file", message, problems);
+  return new ConfigError("file", message);
 }
 
 // Finds the line that causes a validation problem: the first key whose removal makes it disappear.
@@ -416,7 +417,7 @@ function locateProblems(
   check: (layer: Layer) => readonly string[],
 ): readonly ConfigProblem[] {
   const unlocated = new Set(problems);
-  const found = new Map<string, { readonly line: number; readonly column: number }>();
+  const found = new Map<string, SourcePosition>();
   for (const path of [...layer.keys()].slice(0, MAX_KEYS_TRIED)) {
     if (unlocated.size === 0) break;
     const position = positions.get(path);

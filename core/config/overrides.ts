@@ -47,11 +47,8 @@ export function readOverrides(
     const parser = new OverridesParser(merged, warnings, isReadOnly);
     parser.parseFile(text);
     if (parser.problems.length === 0) continue;
-    const problems = parser.problems.map(({ line, column, text }) => {
-      return { line, column, text: `line ${line}: ${text}` };
-    });
-    const list = problems.map(({ text }) => `  ${text}`).join("\n");
-    throw new ConfigError("values", `${name}: yaml: unmarshal errors:\n${list}`, problems);
+    const list = parser.problems.map(({ line, text }) => `  line ${line}: ${text}`).join("\n");
+    throw new ConfigError("values", `${name}: yaml: unmarshal errors:\n${list}`);
   }
   warnings.push(...ignoredKeyWarnings(merged.limits));
   const loggingTenants = [...merged.logsPushes].flatMap(([tenant, isOn]) => (isOn ? [tenant] : []));

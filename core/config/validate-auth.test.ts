@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ConfigError } from "./config-error.ts";
 import { loadConfig } from "./load.ts";
+import { listProblems } from "./testing/list-problems.ts";
 
 const SCHEMA = `schema_config: {configs: [{from: 2023-01-01, store: tsdb, object_store: filesystem, schema: v12, index: {prefix: i_, period: 24h}}]}
 storage_config: {filesystem: {directory: d}}
@@ -17,7 +18,7 @@ async function findProblems(text: string): Promise<readonly string[]> {
     return [];
   } catch (error) {
     assert.ok(error instanceof ConfigError, String(error));
-    return error.problems.map((problem) => problem.text.replace("invalid auth config: ", ""));
+    return listProblems(error).map((text) => text.replace("invalid auth config: ", ""));
   }
 }
 

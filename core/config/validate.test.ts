@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ConfigError } from "./config-error.ts";
 import { type LoadedConfig, loadConfig } from "./load.ts";
+import { listProblems } from "./testing/list-problems.ts";
 
 const SCHEMA = `
 schema_config:
@@ -18,10 +19,7 @@ function testRejects(name: string, text: string, expected: readonly string[]): v
   test(`${name} is rejected`, async () => {
     await assert.rejects(load(text), (error) => {
       assert.ok(error instanceof ConfigError);
-      assert.deepEqual(
-        error.problems.map(({ text }) => text),
-        expected,
-      );
+      assert.deepEqual(listProblems(error), expected);
       return true;
     });
   });
@@ -174,7 +172,7 @@ test("all invalid values are reported together", async () => {
   const text = `${SCHEMA}server: {log_level: foo}\nlimits_config: {deletion_mode: x}\n`;
   await assert.rejects(
     load(text),
-    (error) => error instanceof ConfigError && error.problems.length === 2,
+    (error) => error instanceof ConfigError && listProblems(error).length === 2,
   );
 });
 

@@ -58,13 +58,14 @@ test("without -verify-config, only parse errors are reported, in Loki's format",
 });
 
 test("a validation problem has the position of the key that causes it, if any", async () => {
-  const { problems } = await loadExpectingError(
-    [],
+  const { message } = await loadExpectingError(
+    ["-verify-config"],
     "server:\n  log_format: xml\nschema_config: {}\n",
   );
-  assert.deepEqual(problems, [
-    { text: "invalid schema config: must specify at least one schema configuration" },
-    { text: 'unrecognized log format "xml"', line: 2, column: 3 },
+  assert.deepEqual(message.split("\n"), [
+    "c.yaml has 2 problems:",
+    "  c.yaml: invalid schema config: must specify at least one schema configuration",
+    '  c.yaml:2:3: unrecognized log format "xml"',
   ]);
 });
 
