@@ -85,8 +85,7 @@ test("IndexReader reads version 1, whose references are offsets", () => {
       chunks: [{ fromMs: 10, throughMs: 20, checksum: 5, kb: 1, entries: 2 }],
     },
   ]);
-  const shard = { index: 0, count: 2 };
-  assert.equal([...reader.series([], 0, 100, { shard })].length, 1);
+  assert.equal([...reader.series([], 0, 100)].length, 1);
 });
 
 function queryFile(bytes: Uint8Array) {
@@ -107,7 +106,6 @@ function queryReader(reader: IndexReader) {
     allSeries: [...reader.wholeSeries()],
     // This range selects a few chunks of the "many chunks" file.
     seriesInRange: [...reader.series(anyValueMatchers, 1100, 1150)],
-    shard: [...reader.series([], 0, 2e12, { shard: { index: 0, count: 2 } })],
   };
 }
 

@@ -4,7 +4,6 @@
  * (the series that have one label value) are verified when they are read. See FORMAT.md.
  */
 
-import { lowerBound } from "../../lib/bytes/lower-bound.ts";
 import type { CompiledMatcher } from "../../lib/labels/matcher.ts";
 import { ByteWindow, type ReadableBytes } from "../../lib/spill/byte-window.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
@@ -18,7 +17,6 @@ import { readSection } from "./section.ts";
 import { select } from "./select.ts";
 import { SeriesCache } from "./series-cache.ts";
 import { SeriesCursor, type StoredSeries } from "./series-cursor.ts";
-import { type FingerprintRange, getShardRange, type Shard } from "./shard.ts";
 import { SymbolTable } from "./symbols.ts";
 import { readToc, readVersion, type Toc } from "./toc.ts";
 
@@ -29,9 +27,10 @@ export interface SeriesRefs {
   readonly chunks: ChunkRef[];
 }
 
-export interface SeriesOptions {
-  /** Restricts the result to one shard, given as "i of n" or as a range of fingerprints. */
-  readonly shard?: Shard | FingerprintRange;
+/** Fingerprints from `low` to `high`, both inclusive. */
+interface FingerprintRange {
+  readonly low: bigint;
+  readonly high: bigint;
 }
 
 const SERIES_PER_STEP = 1024;
@@ -50,7 +49,6 @@ export class IndexReader<Bytes extends ReadableBytes = ReadableBytes> {
   readonly #toc: Toc;
   readonly #symbols: SymbolTable;
   readonly #postings: Postings;
-  readonly #fingerprints: FingerprintTable;
   /** Whether `verify` has found the series in the order of their fingerprints. */
   #isOrdered = false;
 
@@ -71,7 +69,7 @@ export class IndexReader<Bytes extends ReadableBytes = ReadableBytes> {
     this.#symbols = new SymbolTable(bytes, toc.symbols, this.version);
     this.symbolCount = this.#symbols.count;
     this.#postings = new Postings(bytes, toc.postingsTable);
-    this.#fingerprints = readFingerprints(window, toc.fingerprintOffsets);
+    verifyFingerprintTable(window, toc.fingerprintOffsets);
     this.#verifyVersion();
   }
 
@@ -94,10 +92,9 @@ export class IndexReader<Bytes extends ReadableBytes = ReadableBytes> {
     matchers: readonly CompiledMatcher[],
     fromMs: number,
     throughMs: number,
-    options: SeriesOptions = {},
   ): Generator<SeriesRefs> {
     const window = { fromMs, throughMs };
-    for (const cursor of this.walk(matchers, options)) {
+    for (const cursor of this.walk(matchers)) {
       const chunks = cursor.chunks(window);
       if (chunks.length === 0) continue;
       yield { labels: cursor.labels(), fingerprint: cursor.fingerprint, chunks };
@@ -117,15 +114,9 @@ export class IndexReader<Bytes extends ReadableBytes = ReadableBytes> {
     for (const cursor of this.walk()) yield cursor.read();
   }
 
-  /** Returns the label names of the matching series in byte order, regardless of time. */
-  labelNames(matchers: readonly CompiledMatcher[] = []): string[] {
-    const names = this.#postings.names();
-    if (matchers.length === 0) return names;
-    const seen = new Set<string>();
-    for (const cursor of this.walk(matchers)) {
-      for (const [name] of cursor.labels()) seen.add(name);
-    }
-    return names.filter((name) => seen.has(name));
+  /** Returns all label names in byte order. */
+  labelNames(): string[] {
+    return this.#postings.names();
   }
 
   /** Returns the values of a label among the matching series in byte order, regardless of time. */
@@ -142,9 +133,8 @@ export class IndexReader<Bytes extends ReadableBytes = ReadableBytes> {
     return values;
   }
 
-  /** Counts the matching series, regardless of time. */
-  seriesCount(matchers: readonly CompiledMatcher[] = []): number {
-    return this.select(matchers).length;
+  seriesCount(): number {
+    return this.select([]).length;
   }
 
   /** Returns the references of the matching series in ascending order, regardless of time. */
@@ -190,7 +180,7 @@ export class IndexReader<Bytes extends ReadableBytes = ReadableBytes> {
   }
 
   /**
-   * Like `walk`, but may skip the series outside a range. Unlike a shard, it trusts no table and no
+   * Like `walk`, but may skip the series outside a range. It trusts no table and no
    * order that `verify` has not checked, so it can show that a series is absent.
    */
   *walkAtLeast({ low, high }: FingerprintRange): Generator<SeriesCursor, void> {
@@ -212,27 +202,11 @@ export class IndexReader<Bytes extends ReadableBytes = ReadableBytes> {
   }
 
   /** Yields one reused cursor at each matching series, for callers that seldom need its labels. */
-  *walk(
-    matchers: readonly CompiledMatcher[] = [],
-    { shard }: SeriesOptions = {},
-  ): Generator<SeriesCursor, void> {
-    const refs = this.select(matchers);
+  *walk(matchers: readonly CompiledMatcher[] = []): Generator<SeriesCursor, void> {
     const cursor = this.#createCursor();
-    if (shard === undefined) {
-      for (const reference of refs) {
-        cursor.seek(reference);
-        yield cursor;
-      }
-      return;
-    }
-    const range = "count" in shard ? getShardRange(shard) : shard;
-    // Version 1 uses byte offsets as references, so the fingerprint table cannot narrow the search.
-    const bounds =
-      this.version === 1 ? { from: 0, end: Infinity } : this.#fingerprints.bounds(range);
-    for (let index = lowerBound(refs, bounds.from, 0, refs.length); index < refs.length; index++) {
-      if (refs[index]! >= bounds.end) return;
-      cursor.seek(refs[index]!);
-      if (cursor.fingerprint >= range.low && cursor.fingerprint <= range.high) yield cursor;
+    for (const reference of this.select(matchers)) {
+      cursor.seek(reference);
+      yield cursor;
     }
   }
 
@@ -254,41 +228,14 @@ export class IndexReader<Bytes extends ReadableBytes = ReadableBytes> {
   }
 }
 
-// The fingerprint table locates the series of a fingerprint range within the file.
-
-/** The references of every 1024th series and their fingerprints, ascending. */
-interface FingerprintTable {
-  /**
-   * Returns a range of series references, [from, end), that includes every series in the
-   * fingerprint range.
-   */
-  bounds(range: FingerprintRange): { from: number; end: number };
-}
-
 /** An entry is a 64-bit series reference and a 64-bit fingerprint. */
 const FINGERPRINT_ENTRY_BYTES = 16;
 
-function readFingerprints(window: ByteWindow, offset: number): FingerprintTable {
+/** Only Loki uses this table, to locate the series of a shard. */
+function verifyFingerprintTable(window: ByteWindow, offset: number): void {
   const cursor = readSection(window, offset, "fingerprint table");
   const count = cursor.u32();
   if (FINGERPRINT_ENTRY_BYTES * count !== cursor.remaining) {
     throw new Corrupt(`${count} fingerprints claimed in ${cursor.remaining} bytes`);
   }
-  const refs: number[] = [];
-  const fingerprints: bigint[] = [];
-  for (let index = 0; index < count; index++) {
-    refs.push(cursor.size64());
-    fingerprints.push(cursor.u64());
-  }
-  return {
-    bounds({ low, high }) {
-      const first = fingerprints.findIndex((fingerprint) => fingerprint >= low);
-      const entriesBelowRange = first < 0 ? count : first;
-      const firstAboveRange = fingerprints.findIndex((fingerprint) => fingerprint > high);
-      return {
-        from: entriesBelowRange === 0 ? 0 : refs[entriesBelowRange - 1]!,
-        end: firstAboveRange < 0 ? Infinity : refs[firstAboveRange]!,
-      };
-    },
-  };
 }

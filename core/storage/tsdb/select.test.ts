@@ -1,7 +1,4 @@
-/**
- * Compares selection by postings with a scan of every series, for any matchers, time range and
- * shard.
- */
+/** Compares selection by postings with a scan of every series, for any matchers and time range. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,14 +6,15 @@ import * as fc from "fast-check";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { createLabels, labelValue, printLabels } from "../../lib/labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../lib/labels/matcher.ts";
-import type { ReadableBytes } from "../../lib/spill/byte-window.ts";
+import { ByteWindow, type ReadableBytes } from "../../lib/spill/byte-window.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Matcher } from "../../model/matcher.ts";
 import { toScratchBuffer } from "../../sim/scratch-disk.ts";
 import { overlaps } from "./chunk-list.ts";
 import { IndexReader } from "./reader.ts";
-import { getShardRange, MAX_FINGERPRINT, type Shard } from "./shard.ts";
+import { readSection } from "./section.ts";
+import { readToc } from "./toc.ts";
 import { IndexWriter } from "./writer.ts";
 
 const PROPERTY_OPTIONS = { seed: 20231028, numRuns: 300 };
@@ -84,10 +82,6 @@ const matcher: fc.Arbitrary<Matcher> = fc.oneof(
     ),
   }),
 );
-const shard = fc
-  .tuple(fc.constantFrom(1, 2, 4, 8), fc.nat(7))
-  .map(([count, index]) => ({ count, index: index % count }));
-
 test("series() agrees with filtering every series", async () => {
   await fc.assert(
     fc.property(
@@ -95,23 +89,19 @@ test("series() agrees with filtering every series", async () => {
       fc.array(matcher, { maxLength: 4 }),
       fc.integer({ min: 0, max: 250 }),
       fc.integer({ min: 0, max: 100 }),
-      shard,
       fc.constantFrom(2 as const, 3 as const),
-      (all, matchers, fromMs, spanMs, selectedShard, version) => {
+      (all, matchers, fromMs, spanMs, version) => {
         const window = { fromMs, throughMs: fromMs + spanMs };
         const compiled = matchers.map(compileMatcher);
         const reader = IndexReader.open(buildIndex(all, version));
         const expected = all
-          .filter(
-            (item) => matchesAll(compiled, item.labels) && inShard(item.labels, selectedShard),
-          )
+          .filter((item) => matchesAll(compiled, item.labels))
           .map(({ labels, chunks }) => ({
             text: printLabels(labels),
             chunks: chunks.filter((item) => overlaps(item, window)).map((item) => item.checksum),
           }))
           .filter((item) => item.chunks.length > 0);
-        const options = { shard: selectedShard };
-        const actual = [...reader.series(compiled, window.fromMs, window.throughMs, options)].map(
+        const actual = [...reader.series(compiled, window.fromMs, window.throughMs)].map(
           ({ labels, chunks }) => ({
             text: printLabels(labels),
             chunks: chunks.map((item) => item.checksum),
@@ -124,15 +114,15 @@ test("series() agrees with filtering every series", async () => {
   );
 });
 
-test("labelNames() and labelValues() return the labels of the matching series", async () => {
+test("labelNames() returns all names, and labelValues() the values of the matching series", async () => {
   await fc.assert(
     fc.property(series, fc.array(matcher, { maxLength: 3 }), name, (all, matchers, wantedName) => {
       const compiled = matchers.map(compileMatcher);
       const reader = IndexReader.open(buildIndex(all, 3));
       const matching = all.filter((item) => matchesAll(compiled, item.labels));
       assert.deepEqual(
-        new Set(reader.labelNames(compiled)),
-        new Set(matching.flatMap((item) => item.labels.map(([name]) => name))),
+        new Set(reader.labelNames()),
+        new Set(all.flatMap((item) => item.labels.map(([name]) => name))),
       );
       const values = matching.map((item) => labelValue(item.labels, wantedName));
       assert.deepEqual(
@@ -186,35 +176,20 @@ test("walkAtLeast() yields the series of a range, and skips others only after ve
   }
 });
 
-test("a shard of a large file is found through the table of fingerprints", () => {
+test("the table by which Loki finds a shard has every 1024th series", () => {
   const all = Array.from({ length: 5000 }, (_, index) => ({
     labels: createLabels({ pod: `pod-${index}` }),
     chunks: [{ fromMs: 1, throughMs: 2, checksum: index, kb: 1, entries: 1 }],
   }));
   const reader = IndexReader.open(buildIndex(all, 3));
-  const hashes = all.map((item) => fingerprint(item.labels));
   assert.equal(reader.seriesCount(), 5000);
-  for (const shardCount of [1, 2, 16, 64]) {
-    let count = 0;
-    for (let index = 0; index < shardCount; index++) {
-      const { low, high } = getShardRange({ index, count: shardCount });
-      const expected = hashes.filter((hash) => hash >= low && hash <= high).length;
-      const actual = [...reader.series([], 0, 10, { shard: { index, count: shardCount } })].length;
-      assert.equal(actual, expected, `${index}_of_${shardCount}`);
-      count += actual;
-    }
-    assert.equal(count, 5000);
-  }
-  // A range of one arbitrary fingerprint selects only its series.
-  const high = hashes[42]!;
-  const one = [...reader.series([], 0, 10, { shard: { low: high, high } })];
+  const window = new ByteWindow(reader.bytes);
+  const table = readSection(window, readToc(window).toc.fingerprintOffsets, "fingerprint table");
   assert.deepEqual(
-    one.map((item) => item.fingerprint),
-    [high],
-  );
-  assert.equal(
-    [...reader.series([], 0, 10, { shard: { low: 0n, high: MAX_FINGERPRINT } })].length,
-    5000,
+    Array.from({ length: table.u32() }, () => [table.size64(), table.u64()]),
+    [...reader.storedSeries()]
+      .filter((_, index) => index % 1024 === 0)
+      .map(({ reference, fingerprint }) => [reference, fingerprint]),
   );
 });
 
@@ -223,12 +198,6 @@ function buildIndex(all: readonly Series[], version: 2 | 3): ReadableBytes {
   const writer = new IndexWriter({ version });
   for (const { labels, chunks } of all) writer.add(labels, fingerprint(labels), chunks);
   return all.length % 2 === 1 ? toScratchBuffer(writer.finish()) : writer.finish();
-}
-
-function inShard(labels: Labels, shard: Shard): boolean {
-  const { low, high } = getShardRange(shard);
-  const hash = fingerprint(labels);
-  return hash >= low && hash <= high;
 }
 
 /** Normalizes results for comparison: sorts series and chunks, and removes duplicate chunks. */
