@@ -469,3 +469,19 @@ export interface StreamVolume {
   /** Uncompressed bytes. */
   readonly bytes: number;
 }
+
+/**
+ * Builds a source that treats all requests alike. For each one, `handle` calls `read` with the source
+ * that is to answer it.
+ */
+export function wrapSource(
+  handle: <T>(read: (source: LogSource) => Promise<T>, select: Select) => Promise<T>,
+): LogSource {
+  return {
+    streams: (select, hints) => handle((source) => source.streams(select, hints), select),
+    labelNames: (select) => handle((source) => source.labelNames(select), select),
+    labelValues: (select, name) => handle((source) => source.labelValues(select, name), select),
+    series: (select) => handle((source) => source.series(select), select),
+    volume: (select) => handle((source) => source.volume(select), select),
+  };
+}

@@ -4,7 +4,7 @@ import { addWarning } from "../../model/stats.ts";
 import { msToNs } from "../../model/time.ts";
 import { asNote } from "../../model/warnings.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { LogSource, Select } from "../../ports/log-source.ts";
+import { type LogSource, wrapSource } from "../../ports/log-source.ts";
 
 export interface BlindSpots {
   /** Younger lines may still be in Loki's memory. */
@@ -20,16 +20,9 @@ export function withBlindSpotNotes(
 ): LogSource {
   const delay = msToNs(flushedAfterMs);
   const recent = `this read-only server lacks the lines that Loki has not flushed, so the last ${printPromDuration(delay)} are incomplete`;
-  const note = (select: Select) => {
+  return wrapSource((read, select) => {
     if (select.through > clock.now() - delay) addWarning(select.stats, asNote(recent));
     for (const text of notes) addWarning(select.stats, asNote(text));
-    return select;
-  };
-  return {
-    streams: (select, hints) => source.streams(note(select), hints),
-    labelNames: (select) => source.labelNames(note(select)),
-    labelValues: (select, name) => source.labelValues(note(select), name),
-    series: (select) => source.series(note(select)),
-    volume: (select) => source.volume(note(select)),
-  };
+    return read(source);
+  });
 }

@@ -3,7 +3,7 @@
 import { INGESTER_TENANTS } from "../../cluster/rpc/methods.ts";
 import { Quorum } from "../../cluster/rpc/quorum.ts";
 import type { Config } from "../../config/config.ts";
-import type { LogSource } from "../../ports/log-source.ts";
+import { type LogSource, wrapSource } from "../../ports/log-source.ts";
 import { PLAN_VERSION } from "../../query/engine/plan/message.ts";
 import { Querier } from "../../query/engine/querier.ts";
 import type { FetchBounds } from "../../query/engine/spans/prefetch.ts";
@@ -108,20 +108,9 @@ function createQuerySources(
   const standalone = createStandaloneSource(local, store);
   const isAlone = () => rings.history?.isStandalone;
   return {
-    ingester: dynamicSource(() => (isAlone() ? local : ringIngesters)),
+    ingester: wrapSource((read) => read(isAlone() ? local : ringIngesters)),
     store,
-    both: [dynamicSource(() => (isAlone() ? standalone : cluster))],
-  };
-}
-
-/** Chooses the source anew for each request. */
-function dynamicSource(choose: () => LogSource): LogSource {
-  return {
-    streams: (select, hints) => choose().streams(select, hints),
-    labelNames: (select) => choose().labelNames(select),
-    labelValues: (select, name) => choose().labelValues(select, name),
-    series: (select) => choose().series(select),
-    volume: (select) => choose().volume(select),
+    both: [wrapSource((read) => read(isAlone() ? standalone : cluster))],
   };
 }
 

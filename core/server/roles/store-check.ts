@@ -4,7 +4,7 @@ import type { StoreBinding } from "../../ingest/ingester/store-binding.ts";
 import { Unavailable } from "../../model/errors.ts";
 import { addWarning } from "../../model/stats.ts";
 import { COVERED_OUTAGE_PREFIX, withoutNotes } from "../../model/warnings.ts";
-import type { LogSource, Select } from "../../ports/log-source.ts";
+import { type LogSource, wrapSource } from "../../ports/log-source.ts";
 
 const UNCHECKED = "the store has not confirmed its identity yet, so stored lines may be missing";
 
@@ -12,12 +12,12 @@ export function withStoreCheck(
   source: LogSource,
   binding: Pick<StoreBinding, "checkIfCheap" | "isUnchecked" | "mismatch">,
 ): LogSource {
-  const check = async <T>({ stats, signal }: Select, read: () => Promise<T>): Promise<T> => {
+  return wrapSource(async (read, { stats, signal }) => {
     // Calls in the same turn share one check. The read waits for it only briefly.
     const checked = binding.checkIfCheap(Infinity, signal);
     const hasResponded = await binding.checkIfCheap();
     const before = binding.mismatch;
-    const result = await read();
+    const result = await read(source);
     // A result that would pass for complete waits for a slow check. In an outage it either warns
     // anyway, or does not depend on the store.
     const { warnings = [] } = stats ?? {};
@@ -36,12 +36,5 @@ export function withStoreCheck(
     if (stats === undefined) throw new Unavailable(mismatch);
     addWarning(stats, mismatch);
     return result;
-  };
-  return {
-    streams: (select, hints) => check(select, () => source.streams(select, hints)),
-    labelNames: (select) => check(select, () => source.labelNames(select)),
-    labelValues: (select, name) => check(select, () => source.labelValues(select, name)),
-    series: (select) => check(select, () => source.series(select)),
-    volume: (select) => check(select, () => source.volume(select)),
-  };
+  });
 }
