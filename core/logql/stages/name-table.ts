@@ -3,7 +3,6 @@
  * contain any number of distinct names, so parsed names are evicted when there are too many. Names
  * from the query itself are never evicted.
  */
-import { hashText } from "./decode-text.ts";
 
 /** The suffix for a parsed label whose name collides with a stream or metadata label. */
 const EXTRACTED = "_extracted";
@@ -24,7 +23,6 @@ const MAX_NAMES = 65_536;
 export class NameTable {
   readonly #ids = new Map<string, number>();
   readonly #texts: string[] = [];
-  readonly #hashes: number[] = [];
   readonly #extracted: (number | undefined)[] = [];
   #pinnedCount = 0;
   /** Incremented by each eviction, which invalidates all unpinned IDs. */
@@ -41,7 +39,6 @@ export class NameTable {
       id = this.#texts.length;
       this.#ids.set(name, id);
       this.#texts.push(name);
-      this.#hashes.push(hashText(name));
       this.#extracted.push(undefined);
     }
     return id;
@@ -49,11 +46,6 @@ export class NameTable {
 
   text(id: number): string {
     return this.#texts[id]!;
-  }
-
-  /** A hash of the name's text, stable across evictions. */
-  hash(id: number): number {
-    return this.#hashes[id]!;
   }
 
   /** The ID of the name with the `_extracted` suffix. */
@@ -80,7 +72,6 @@ export class NameTable {
     for (let id = this.#pinnedCount; id < this.#texts.length; id++)
       this.#ids.delete(this.#texts[id]!);
     this.#texts.length = this.#pinnedCount;
-    this.#hashes.length = this.#pinnedCount;
     this.#extracted.length = this.#pinnedCount;
     this.#extracted.fill(undefined);
     this.generation++;
