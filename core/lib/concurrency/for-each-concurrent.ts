@@ -4,8 +4,8 @@ export interface ForEachOptions<T> {
   /** The maximum number of items in flight. */
   readonly concurrency: number;
   /** The limit on the total size of the items in flight. A single item may exceed it. */
-  readonly maxBytes: number;
-  sizeOf(item: T): number;
+  readonly maxBytes?: number;
+  sizeOf?(item: T): number;
   /** After an abort no more items start, and running ones are awaited. */
   readonly signal?: AbortSignal | undefined;
   /**
@@ -22,7 +22,7 @@ export interface ForEachOptions<T> {
 export async function forEachConcurrent<T>(
   items: AsyncIterable<T> | Iterable<T>,
   work: (item: T) => Promise<void>,
-  { concurrency, maxBytes, sizeOf, signal, onCompleted }: ForEachOptions<T>,
+  { concurrency, maxBytes = Infinity, sizeOf = () => 0, signal, onCompleted }: ForEachOptions<T>,
 ): Promise<boolean> {
   const failures: unknown[] = [];
   /** The started items that have not been reported as done, in order. */

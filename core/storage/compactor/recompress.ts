@@ -118,13 +118,10 @@ class RecompressRun {
         if (packed !== undefined) await replacement.replace(series, [ref], [packed]);
       }
     };
-    const concurrencyLimits = {
+    await forEachConcurrent(reader.storedSeries(), visit, {
       concurrency: CONCURRENT_SERIES,
-      maxBytes: Number.POSITIVE_INFINITY,
-      sizeOf: () => 0,
       signal,
-    };
-    await forEachConcurrent(reader.storedSeries(), visit, concurrencyLimits);
+    });
     const key = await replacement.commit();
     if (firstUnfinished === Infinity) return { key };
     return { key: undefined, notes: [crc32c(utf8(key)), firstUnfinished] };

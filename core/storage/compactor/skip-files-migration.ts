@@ -25,7 +25,7 @@ export async function deleteSkipFiles({ locations, logger, signal }: Options): P
         await objects.delete(key);
         count++;
       },
-      { concurrency: CONCURRENT_DELETES, maxBytes: 1, sizeOf: () => 0 },
+      { concurrency: CONCURRENT_DELETES },
     );
     if (count > 0) logger.log("info", "deleted unused files", { prefix: SKIP_PREFIX, count });
   }

@@ -306,12 +306,7 @@ export class StoreCopy {
     work: (item: T) => Promise<void>,
   ): Promise<void> {
     const { signal } = this.#options;
-    await forEachConcurrent(items, work, {
-      concurrency: CONCURRENT_COPIES,
-      maxBytes: Infinity,
-      sizeOf: () => 0,
-      signal,
-    });
+    await forEachConcurrent(items, work, { concurrency: CONCURRENT_COPIES, signal });
     signal?.throwIfAborted();
   }
 }

@@ -16,7 +16,6 @@ import type { PlanOptions, RebuildJob, RebuildPlan } from "./rebuild-plan.ts";
 import { prepareStrayChunk } from "./stray-chunk.ts";
 
 const CONCURRENT_READS = 8;
-const MAX_BYTES_IN_FLIGHT = 64 << 20;
 
 export interface EntriesOptions extends PlanOptions {
   /** An unindexed chunk with lines that its tenant's filter matches is copied without them. */
@@ -74,13 +73,7 @@ export class EntryReader {
         if (rowsOfNextJob.has(row)) entriesForNextJob.set(row, entry);
         if (entry !== undefined) entries.push({ ...entry, labels: interner.intern(entry) });
       },
-      {
-        concurrency: CONCURRENT_READS,
-        maxBytes: MAX_BYTES_IN_FLIGHT,
-        // Stored sizes are not tracked per chunk, so each read gets an equal share of the budget.
-        sizeOf: () => MAX_BYTES_IN_FLIGHT / CONCURRENT_READS,
-        signal: this.#options.signal,
-      },
+      { concurrency: CONCURRENT_READS, signal: this.#options.signal },
     );
     if (!completed) return undefined;
     this.#cachedEntries = entriesForNextJob;
