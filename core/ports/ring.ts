@@ -91,16 +91,6 @@ export interface Ring {
 /** The identity with which an instance registers. */
 export type RingIdentity = Pick<RingInstance, "id" | "address" | "zone">;
 
-/** This process's membership in a ring. It sends heartbeats until it leaves. */
-export interface RingMembership {
-  /** Its current entry in the ring; undefined if it is not registered. */
-  readonly instance: RingInstance | undefined;
-  /** Resolves when the change has begun to propagate. */
-  changeState(state: InstanceState): Promise<void>;
-  /** Takes the instance out of the ring. */
-  leave(): Promise<void>;
-}
-
 /** The instances of a ring, by id. */
 export type RingMembers = ReadonlyMap<string, RingInstance>;
 

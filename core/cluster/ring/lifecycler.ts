@@ -13,7 +13,6 @@ import type {
   RingIdentity,
   RingInstance,
   RingMembers,
-  RingMembership,
   RingStore,
 } from "../../ports/ring.ts";
 
@@ -57,7 +56,7 @@ export interface LifecyclerDeps {
   readonly tokensFile?: TokensFile | undefined;
 }
 
-export class Lifecycler implements RingMembership {
+export class Lifecycler {
   readonly #deps: LifecyclerDeps;
   readonly #controller = new AbortController();
   #heartbeatLoop: Promise<void> = Promise.resolve();
@@ -78,6 +77,7 @@ export class Lifecycler implements RingMembership {
     return this.#deps.self;
   }
 
+  /** Its current entry in the ring; undefined if it is not registered. */
   get instance(): RingInstance | undefined {
     const { store, key, self } = this.#deps;
     return store.read(key).get(self.id);
@@ -111,7 +111,7 @@ export class Lifecycler implements RingMembership {
     await tokensFile?.write(this.#tokens);
   }
 
-  /** Does nothing after `leave`. */
+  /** Resolves when the change has begun to propagate. Does nothing after `leave`. */
   async changeState(state: InstanceState): Promise<void> {
     if (this.#controller.signal.aborted) return;
     this.#state = state;
