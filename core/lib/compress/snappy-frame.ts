@@ -9,6 +9,7 @@
  */
 
 import { Corrupt, TooLarge } from "../../model/errors.ts";
+import { toDataView } from "../bytes/copy.ts";
 import { crc32c } from "../bytes/crc32c.ts";
 import { writeUvarint } from "../bytes/varint.ts";
 import {
@@ -72,7 +73,7 @@ export function snappyUnframe(bytes: Uint8Array, maxSize: number): Uint8Array {
   let offset = 0;
   for (const frame of frames) {
     const crc = decodeFrame(bytes, frame, out, offset);
-    const expected = readWord(bytes, frame.start - CRC_SIZE);
+    const expected = toDataView(bytes).getUint32(frame.start - CRC_SIZE, true);
     if (maskCrc(crc) !== expected) {
       throw new Corrupt(`snappy frame at ${frame.start} has crc ${maskCrc(crc)}, not ${expected}`);
     }
@@ -101,7 +102,7 @@ function readFrames(bytes: Uint8Array, maxSize: number): Frame[] {
     const type = bytes[offset]!;
     const start = offset + HEADER_SIZE;
     // The size is in the three bytes after the type.
-    const end = start + (readWord(bytes, offset) >>> 8);
+    const end = start + (toDataView(bytes).getUint32(offset, true) >>> 8);
     if (end > bytes.length)
       throw new Corrupt(`snappy frame at ${offset} ends at ${end} of ${bytes.length}`);
     if (offset === 0 && type !== STREAM_IDENTIFIER_TYPE)
@@ -175,12 +176,11 @@ function writeFrame(out: Uint8Array, start: number, text: Uint8Array): number {
   const isUncompressed = end - payload >= text.length - Math.floor(text.length / 8);
   if (isUncompressed) out.set(text, payload);
   const frameEnd = isUncompressed ? payload + text.length : end;
-  writeWord(
-    out,
-    start,
-    ((frameEnd - start - HEADER_SIZE) << 8) | (isUncompressed ? UNCOMPRESSED : COMPRESSED),
-  );
-  writeWord(out, start + HEADER_SIZE, maskCrc(crc));
+  const view = toDataView(out);
+  const header =
+    ((frameEnd - start - HEADER_SIZE) << 8) | (isUncompressed ? UNCOMPRESSED : COMPRESSED);
+  view.setUint32(start, header, true);
+  view.setUint32(start + HEADER_SIZE, maskCrc(crc), true);
   return frameEnd;
 }
 
@@ -212,21 +212,4 @@ function encodeInto(
 /** The format masks CRCs, because a CRC over data that embeds CRCs is weak. */
 function maskCrc(crc: number): number {
   return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;
-}
-
-function readWord(bytes: Uint8Array, offset: number): number {
-  return (
-    (bytes[offset]! |
-      (bytes[offset + 1]! << 8) |
-      (bytes[offset + 2]! << 16) |
-      (bytes[offset + 3]! << 24)) >>>
-    0
-  );
-}
-
-function writeWord(bytes: Uint8Array, offset: number, value: number): void {
-  bytes[offset] = value;
-  bytes[offset + 1] = value >>> 8;
-  bytes[offset + 2] = value >>> 16;
-  bytes[offset + 3] = value >>> 24;
 }
