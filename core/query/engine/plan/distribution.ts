@@ -1,42 +1,12 @@
 /**
- * Declares which query operators can run in parallel on partitions of their input, split by time or
- * by stream. The tables are exhaustive, so a new operator does not compile until it is listed here.
+ * Decides which query operators can run in parallel on partitions of their input, split by time or
+ * by stream.
  */
+import { isExtensionStage } from "../../../logql/stages/reorder.ts";
 import type { LogExpr, RangeOp } from "../../../logql/syntax/ast.ts";
-import type { Stage } from "../../../logql/syntax/ast-stages.ts";
-import type { Node } from "./nodes.ts";
 import type { Plan } from "./plan.ts";
 
 export type Dimension = "time" | "stream";
-
-/**
- * For each dimension, whether concatenating the results of disjoint partitions gives the correct
- * overall result.
- */
-type Splittability = Readonly<Record<Dimension, boolean>>;
-
-const PER_ROW: Splittability = { time: true, stream: true };
-const PER_STEP: Splittability = { time: true, stream: false };
-const GLOBAL: Splittability = { time: false, stream: false };
-
-const STAGE_SPLITTABILITY: Readonly<Record<Stage["kind"], Splittability>> = {
-  "line-filter": PER_ROW,
-  "label-filter": PER_ROW,
-  json: PER_ROW,
-  logfmt: PER_ROW,
-  regexp: PER_ROW,
-  pattern: PER_ROW,
-  unpack: PER_ROW,
-  "line-format": PER_ROW,
-  "label-format": PER_ROW,
-  decolorize: PER_ROW,
-  drop: PER_ROW,
-  keep: PER_ROW,
-  distinct: GLOBAL,
-  sort: GLOBAL,
-  first: GLOBAL,
-  last: GLOBAL,
-};
 
 /** Combines the values that two shards computed for the same series and step. */
 export type Combine = (a: number, b: number) => number;
@@ -68,46 +38,24 @@ const SHARD_COMBINERS: Readonly<Record<RangeOp, Combine | "partial state">> = {
   absent_over_time: "partial state",
 };
 
-/** Vector operators need all series of a step, so they can be split by time but not by stream. */
-const NODE_SPLITTABILITY: Readonly<Record<Node["kind"], Splittability>> = {
-  leaf: PER_STEP,
-  absent: PER_STEP,
-  aggregate: PER_STEP,
-  scalar: PER_STEP,
-  match: PER_STEP,
-  set: PER_STEP,
-  "label-replace": PER_STEP,
-  vector: PER_STEP,
-  variants: PER_STEP,
-  constant: PER_STEP,
-};
-
 /**
  * Whether a frontend can split the plan along a dimension and merge the results. When splitting a
  * metric plan by stream, only its leaves (range aggregations) are sharded, so the operators above
  * them do not matter.
  */
 export function canSplitPlan(plan: Plan, by: Dimension): boolean {
-  if (plan.kind === "log")
-    return plan.log.stages.every(({ kind }) => STAGE_SPLITTABILITY[kind][by]);
-  if (by === "time") return canSplitNode(plan.root, by);
+  // Loki's stages work on single rows, while the extensions work on the whole result.
+  if (plan.kind === "log") return !plan.log.stages.some(isExtensionStage);
+  // Vector operators need all series of a step, so they can be split by time but not by stream.
+  if (by === "time") return true;
   return (
     plan.leaves.length > 0 && plan.leaves.every(({ op }) => getShardCombiner(op) !== undefined)
   );
 }
 
-function canSplitNode(node: Node, by: Dimension): boolean {
-  return (
-    NODE_SPLITTABILITY[node.kind][by] &&
-    getChildNodes(node).every((input) => canSplitNode(input, by))
-  );
-}
-
 /** The leading stages that a thread or an ingester may run over its own part of the rows. */
 export function getDistributableStages(log: LogExpr): LogExpr {
-  const end = log.stages.findIndex(
-    ({ kind }) => !STAGE_SPLITTABILITY[kind].time || !STAGE_SPLITTABILITY[kind].stream,
-  );
+  const end = log.stages.findIndex(isExtensionStage);
   return end < 0 ? log : { ...log, stages: log.stages.slice(0, end) };
 }
 
@@ -115,10 +63,4 @@ export function getDistributableStages(log: LogExpr): LogExpr {
 export function getShardCombiner(op: RangeOp): Combine | undefined {
   const combine = SHARD_COMBINERS[op];
   return combine === "partial state" ? undefined : combine;
-}
-
-function getChildNodes(node: Node): readonly Node[] {
-  if ("inner" in node) return [node.inner];
-  if ("left" in node) return [node.left, node.right];
-  return "variants" in node ? node.variants : [];
 }
