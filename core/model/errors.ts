@@ -31,6 +31,16 @@ export class BadRequest extends Error {
   }
 }
 
+/** Returns the result of `compute`, or `fallback` if it throws BadRequest. */
+export function unlessInvalid<T>(compute: () => T, fallback: T): T {
+  try {
+    return compute();
+  } catch (error) {
+    if (error instanceof BadRequest) return fallback;
+    throw error;
+  }
+}
+
 /** A limit was exceeded. The message names the limit, the actual value and the allowed value. */
 export class LimitExceeded extends BadRequest {
   override readonly name = "LimitExceeded";

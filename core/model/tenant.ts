@@ -3,7 +3,7 @@
  * the Tenant type. Storage code accepts any ID that passes `literalTenant`; `checkTenant` is the
  * stricter rule for headers that may list several tenants.
  */
-import { BadRequest } from "./errors.ts";
+import { BadRequest, unlessInvalid } from "./errors.ts";
 
 declare const checked: unique symbol;
 
@@ -59,10 +59,5 @@ export function literalTenant(id: string): Tenant {
 
 /** Validates an id from a folder name or index file. Returns undefined if it is invalid. */
 export function storedTenant(id: string): Tenant | undefined {
-  try {
-    return literalTenant(id);
-  } catch (error) {
-    if (error instanceof BadRequest) return undefined;
-    throw error;
-  }
+  return unlessInvalid(() => literalTenant(id), undefined);
 }

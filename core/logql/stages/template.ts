@@ -11,7 +11,7 @@ import {
 import { TemplateError } from "../../lib/template/template-error.ts";
 import type { TemplateUsage } from "../../lib/template/usage.ts";
 import type { TemplateData } from "../../lib/template/values.ts";
-import { BadRequest } from "../../model/errors.ts";
+import { BadRequest, unlessInvalid } from "../../model/errors.ts";
 import type { Stage } from "../syntax/ast-stages.ts";
 import { DETAILS, ERROR } from "./error-labels.ts";
 import type { LabelBuilder } from "./label-builder.ts";
@@ -82,28 +82,15 @@ export function templateUsages(stage: Stage): readonly TemplateUsage[] {
   const texts = templateTexts(stage);
   if (texts.length === 0) return [];
   const name = stage.kind === "line-format" ? "line" : "label";
-  if (!USAGES.has(stage))
-    USAGES.set(
-      stage,
-      texts.flatMap((text) => analyzeIfValid(name, text)),
-    );
-  return USAGES.get(stage)!;
+  // An invalid template is reported when the stage is built.
+  const analyze = (text: string) => unlessInvalid(() => [analyzeTemplate(name, text)], []);
+  return USAGES.getOrInsertComputed(stage, () => texts.flatMap(analyze));
 }
 
 export function templateTexts(stage: Stage): readonly string[] {
   if (stage.kind === "line-format") return [stage.template];
   if (stage.kind !== "label-format") return [];
   return stage.formats.flatMap((format) => (format.kind === "template" ? [format.template] : []));
-}
-
-function analyzeIfValid(name: string, text: string): TemplateUsage[] {
-  try {
-    return [analyzeTemplate(name, text)];
-  } catch (error) {
-    // The error is reported when the stage is built.
-    if (error instanceof BadRequest) return [];
-    throw error;
-  }
 }
 
 /** Returns template data that reflects later changes to the labels. */

@@ -12,7 +12,7 @@ import { templateFields, templateUsages } from "../../../logql/stages/template.t
 import { TRAITS } from "../../../logql/stages/traits.ts";
 import type { Grouping, Unwrap } from "../../../logql/syntax/ast.ts";
 import type { LabelFilter, Stage } from "../../../logql/syntax/ast-stages.ts";
-import { BadRequest } from "../../../model/errors.ts";
+import { unlessInvalid } from "../../../model/errors.ts";
 import { ANY_METADATA } from "../../../model/matcher.ts";
 
 export type NameSet = ReadonlySet<string> | "all";
@@ -99,15 +99,10 @@ export function passesAllRows(stage: Stage): boolean {
 
 function matchesAnyValue(pattern: string): boolean {
   if (!pattern.includes(".*")) return false;
-  try {
-    return simplifyRegex(pattern, "label").some(
-      (filter) => filter.kind !== "regex" && filter.kind !== "equals" && filter.literal === "",
-    );
-  } catch (error) {
-    // The error is reported when the stage is built.
-    if (error instanceof BadRequest) return false;
-    throw error;
-  }
+  // An invalid pattern is reported when the stage is built.
+  return unlessInvalid(() => simplifyRegex(pattern, "label"), []).some(
+    (filter) => filter.kind !== "regex" && filter.kind !== "equals" && filter.literal === "",
+  );
 }
 
 export function hasName(names: NameSet, name: string): boolean {

@@ -15,7 +15,7 @@ import { getAlternatives } from "../../../logql/stages/line-filter.ts";
 import { TRAITS } from "../../../logql/stages/traits.ts";
 import type { LabelFilter, LineFilterStage, Stage } from "../../../logql/syntax/ast-stages.ts";
 import { captureName, splitPattern } from "../../../logql/syntax/pattern-text.ts";
-import { BadRequest } from "../../../model/errors.ts";
+import { unlessInvalid } from "../../../model/errors.ts";
 import { ANY_METADATA } from "../../../model/matcher.ts";
 import { sourceNames } from "./label-usage.ts";
 import { splitLineFilters } from "./rewrite.ts";
@@ -114,6 +114,7 @@ export function countSearches(predicate: Predicate): number {
 
 /** Returns the predicate for the line filters that see the original, unmodified line. */
 export function linePredicate(stages: readonly Stage[]): Predicate {
+  // The pipeline compiler reports an invalid regex later.
   return unlessInvalid(() => and(splitLineFilters(stages).filters.map(fromLineFilter)), UNDECIDED);
 }
 
@@ -269,16 +270,6 @@ function literalSearches(predicate: Predicate): LineSearch[] {
 
 function shortestLength(literals: LiteralSet): number {
   return Math.min(...literals.map(({ length }) => length));
-}
-
-/** Returns `fallback` for an invalid regex, which the pipeline compiler reports later. */
-function unlessInvalid<T>(derive: () => T, fallback: T): T {
-  try {
-    return derive();
-  } catch (error) {
-    if (error instanceof BadRequest) return fallback;
-    throw error;
-  }
 }
 
 function fromLineFilter(filter: LineFilterStage): Predicate {

@@ -11,7 +11,7 @@ import { parsePatternParts } from "../../../logql/stages/pattern-parts.ts";
 import { TRAITS } from "../../../logql/stages/traits.ts";
 import type { Grouping } from "../../../logql/syntax/ast.ts";
 import type { LabelFilter, LineFilterStage, Stage } from "../../../logql/syntax/ast-stages.ts";
-import { BadRequest } from "../../../model/errors.ts";
+import { unlessInvalid } from "../../../model/errors.ts";
 import { hasName, type NameSet, sourceNames, templateMayReadAnything } from "./label-usage.ts";
 
 /**
@@ -26,16 +26,13 @@ export interface OutputUsage {
 /** Returns the optimized stages. Line filters that test the original line come first. */
 export function rewriteStages(stages: readonly Stage[], usage: OutputUsage): readonly Stage[] {
   const { filters, rest } = splitLineFilters(stages);
-  try {
+  // Leave an invalid pipeline unchanged, so that the compiler's error quotes the original query.
+  return unlessInvalid(() => {
     // The filters are compiled only to validate them.
     for (const filter of filters) compileLineFilter(filter);
     const labelStages = dropUnusedStages(rest, usage).map(simplifyLabelStage);
     return [...filters.flatMap(simplifyLineFilter), ...hoistLabelFilters(labelStages)];
-  } catch (error) {
-    // Leave an invalid pipeline unchanged, so that the compiler's error quotes the original query.
-    if (error instanceof BadRequest) return stages;
-    throw error;
-  }
+  }, stages);
 }
 
 /**
