@@ -170,10 +170,8 @@ export class SegmentMaintenance {
     const catchesUp = getSegmentBuilder(indexLocation, options) !== undefined && !policy.onlyPurges;
     if (segments.length === 0 && !catchesUp) return [];
     const days = new Map<number, Day>();
-    const day = (number: number): Day => {
-      if (!days.has(number)) days.set(number, { number, tables: [], segments: [] });
-      return days.get(number)!;
-    };
+    const day = (number: number): Day =>
+      days.getOrInsert(number, { number, tables: [], segments: [] });
     for (const file of segments) day(file.day).segments.push(file);
     for (const other of options.locations.filter((other) => other.objects === objects)) {
       for (const table of await listTables(policy.onlyPurges ? other : useSharedListing(other))) {

@@ -61,11 +61,9 @@ export class UploadedList {
     let column = this.#columns.get(name);
     if (column !== undefined) return column;
     const numbers = new Map<string, number>();
-    const codes = Uint32Array.from(this.labels, (labels) => {
-      const value = labelValue(labels, name);
-      if (!numbers.has(value)) numbers.set(value, numbers.size);
-      return numbers.get(value)!;
-    });
+    const codes = Uint32Array.from(this.labels, (labels) =>
+      numbers.getOrInsert(labelValue(labels, name), numbers.size),
+    );
     column = { values: [...numbers.keys()], codes };
     if (this.#columns.size === MAX_COLUMNS)
       this.#columns.delete(this.#columns.keys().next().value!);

@@ -303,8 +303,8 @@ export class ColumnPipeline implements FieldReader {
         const text = printPlan(shapePlan);
         // Row groups share only the negative, special column numbers.
         const signature = hasStableColumns ? text : printPlan(shapePlan, 0);
-        signatures[code] = internKey(this.#signatures, signature);
-        keys[code] = internKey(distinct, text);
+        signatures[code] = this.#signatures.getOrInsert(signature, this.#signatures.size);
+        keys[code] = distinct.getOrInsert(text, distinct.size);
       }
       return { ...makeDimension({ codes }, used, keys), plans, signatures };
     });
@@ -615,12 +615,6 @@ function printPlan(plan: ShapePlan | undefined, maxColumn = Infinity): string {
   return plan.error === undefined ? text : `${text}:${plan.error}`;
 }
 
-/** Returns the key's ID. IDs are assigned in order of first appearance. */
-function internKey<Key>(ids: Map<Key, number>, key: Key): number {
-  if (!ids.has(key)) ids.set(key, ids.size);
-  return ids.get(key)!;
-}
-
 /**
  * Fills `out`, which has only zeros, from `bounds[i]` to `bounds[i + 1]` with the ID of `keys[i]`.
  * Returns the number of distinct keys.
@@ -628,7 +622,7 @@ function internKey<Key>(ids: Map<Key, number>, key: Key): number {
 function fillKeyIds(keys: readonly number[], bounds: readonly number[], out: Int32Array): number {
   const ids = new Map<number, number>();
   for (let index = 0; index < keys.length; index++) {
-    const id = bounds[index]! < bounds[index + 1]! ? internKey(ids, keys[index]!) : 0;
+    const id = bounds[index]! < bounds[index + 1]! ? ids.getOrInsert(keys[index]!, ids.size) : 0;
     if (id > 0) out.fill(id, bounds[index], bounds[index + 1]);
   }
   return ids.size;

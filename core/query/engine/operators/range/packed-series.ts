@@ -61,8 +61,7 @@ export function packSeries(
       // stored separately.
       const valueStart = quotedLength === value.length + 2 ? offsetInKey : appendText(value);
       offset += name.length + "=".length + quotedLength + ", ".length;
-      if (!names.has(name)) names.set(name, names.size);
-      labelFields.push(names.get(name)!, valueStart, valueStart + value.length);
+      labelFields.push(names.getOrInsert(name, names.size), valueStart, valueStart + value.length);
     }
     accumulator.write(states);
     const { paneCount, numberCount } = states;
