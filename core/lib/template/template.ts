@@ -142,20 +142,12 @@ function joinParts(parts: readonly Part[], data: TemplateData): string {
   return out;
 }
 
-/** Patterns may come from labels, so the cache is bounded. It is cleared when full. */
+/** Patterns may come from labels, so the cache is bounded. */
 const MAX_PATTERNS = 64;
 
 export function createRegexCache(): (pattern: string) => Regex {
-  const cache = new Map<string, Regex>();
-  return (pattern) => {
-    let regex = cache.get(pattern);
-    if (regex === undefined) {
-      regex = compileRegex(pattern);
-      if (cache.size >= MAX_PATTERNS) cache.clear();
-      cache.set(pattern, regex);
-    }
-    return regex;
-  };
+  const cache = new Memo<Regex>(MAX_PATTERNS);
+  return (pattern) => cache.get(pattern, () => compileRegex(pattern));
 }
 
 /** Throws TemplateError for invalid syntax. */
