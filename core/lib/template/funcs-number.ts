@@ -2,6 +2,7 @@
  * Loki's template functions for arithmetic and for parsing numbers, sizes, durations and JSON, as
  * well as `default`.
  */
+import { maxBigInt, minBigInt } from "../../model/bigints.ts";
 import { byteSizeError, parseByteSize } from "../go/byte-size.ts";
 import { goDurationError, goDurationSeconds } from "../go/duration.ts";
 import { GoError } from "../go/go-error.ts";
@@ -32,10 +33,10 @@ export const NUMBER_FUNCTIONS: FunctionTable = {
   mulf: defineDecimalOp(multiply),
   divf: defineDecimalOp(divide),
   max: defineVariadic(["any"], "any", ([first], values) =>
-    int64(values.map(toInt64).reduce(larger, toInt64(first))),
+    int64(values.map(toInt64).reduce(maxBigInt, toInt64(first))),
   ),
   min: defineVariadic(["any"], "any", ([first], values) =>
-    int64(values.map(toInt64).reduce(smaller, toInt64(first))),
+    int64(values.map(toInt64).reduce(minBigInt, toInt64(first))),
   ),
   maxf: defineVariadic(["any"], "any", ([first], values) =>
     Math.max(toFloat64(first), ...values.map(toFloat64)),
@@ -92,14 +93,6 @@ function reduceDecimals(
   return toNumber(
     values.reduce<Decimal>((sum, value) => operation(sum, toDecimal(toFloat64(value))), start),
   );
-}
-
-function larger(a: bigint, b: bigint): bigint {
-  return a > b ? a : b;
-}
-
-function smaller(a: bigint, b: bigint): bigint {
-  return a < b ? a : b;
 }
 
 /**

@@ -1,5 +1,6 @@
 /** The methods that templates can call on times, months, weekdays and durations. */
 
+import { compareBigInts, maxBigInt, minBigInt } from "../../model/bigints.ts";
 import {
   civilToUnixSeconds,
   floorDivide,
@@ -58,7 +59,7 @@ function timeMethods({ ns, zone }: Time): FunctionTable {
     Before: define(["time.Time"], ([other]) => ns < other.ns),
     After: define(["time.Time"], ([other]) => ns > other.ns),
     Equal: define(["time.Time"], ([other]) => ns === other.ns),
-    Compare: define(["time.Time"], ([other]) => new Int(compareTimes(ns, other.ns))),
+    Compare: define(["time.Time"], ([other]) => new Int(compareBigInts(ns, other.ns))),
     Sub: define(["time.Time"], ([other]) => duration(clampToInt64(ns - other.ns))),
     Add: define(["time.Duration"], ([delta]) => new Time(ns + delta.value, zone)),
     AddDate: define(["int", "int", "int"], (amounts) => addDate(new Time(ns, zone), amounts)),
@@ -84,16 +85,8 @@ function durationMethods(ns: bigint): FunctionTable {
   };
 }
 
-function compareTimes(left: bigint, right: bigint): number {
-  if (left === right) return 0;
-  return left < right ? -1 : 1;
-}
-
 function clampToInt64(ns: bigint): bigint {
-  const low = -(2n ** 63n);
-  const high = 2n ** 63n - 1n;
-  if (ns < low) return low;
-  return ns > high ? high : ns;
+  return maxBigInt(-(2n ** 63n), minBigInt(ns, 2n ** 63n - 1n));
 }
 
 /** Rounds down to a multiple of `unit` since Go's zero time. */
