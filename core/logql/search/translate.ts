@@ -42,8 +42,6 @@ export interface SearchSource {
   readonly hasStreams?: (selector: string) => Promise<boolean>;
   /** It is also true if lines cannot be read, so that the search reaches them and reports that. */
   readonly hasLines?: (query: string) => Promise<boolean>;
-  /** False for files, whose lines have no structured metadata in which to look for IDs. */
-  readonly hasMetadata?: boolean;
 }
 
 const DEFAULT_SCHEMA: Schema = { streamLabels: new Set(), hasMetadata: true };
@@ -67,7 +65,7 @@ export async function translateSearch(
   return compileSearch(input, {
     streamLabels,
     hiddenFields,
-    hasMetadata: source.hasMetadata ?? true,
+    hasMetadata: true,
   });
 }
 

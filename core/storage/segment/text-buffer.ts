@@ -8,20 +8,20 @@ export class TextBuffer {
   view = toDataView(this.#bytes);
 
   /**
-   * Encodes the text into `view` from offset `start` on, and returns its size in bytes. Read `view`
-   * after the call, because growing replaces it.
+   * Encodes the text into `view`, and returns its size in bytes. Read `view` after the call, because
+   * growing replaces it.
    */
-  encode(text: string, start = 0): number {
+  encode(text: string): number {
     // A UTF-16 code unit takes at most three bytes in UTF-8.
-    const bytes = this.#reserve(start + 3 * text.length);
+    const bytes = this.#reserve(3 * text.length);
     // Copy the text as if it were ASCII, and encode it properly afterwards if it was not.
     let bits = 0;
     for (let index = 0; index < text.length; index++) {
       const code = text.charCodeAt(index);
-      bytes[start + index] = code;
+      bytes[index] = code;
       bits |= code;
     }
-    return bits < 0x80 ? text.length : encodeInto(text, bytes.subarray(start));
+    return bits < 0x80 ? text.length : encodeInto(text, bytes);
   }
 
   /** Writes `text[start, end)`, which has one character for each byte, to the start of `view`. */
