@@ -9,6 +9,7 @@ import type { YamlNode } from "../config/yaml.ts";
 import { compareText } from "../lib/bytes/text.ts";
 import { GoError } from "../lib/go/go-error.ts";
 import { nearest } from "../lib/text/nearest.ts";
+import { BadRequest } from "../model/errors.ts";
 
 export type YamlValue = string | number | boolean | null | readonly YamlValue[] | YamlValueMap;
 export interface YamlValueMap {
@@ -149,4 +150,13 @@ export function formatGoValue(value: YamlValue): string {
   if (!isMap(value)) return String(value);
   const keys = Object.keys(value).sort(compareText);
   return `map[${keys.map((key) => `${key}:${formatGoValue(value[key]!)}`).join(" ")}]`;
+}
+
+/** Runs `parse`, and rewords its complaint about a setting as Promtail words it. */
+export function rewordError<T>(parse: () => T, reword: (reason: string) => string): T {
+  try {
+    return parse();
+  } catch (error) {
+    throw error instanceof BadRequest ? new GoError(reword(error.message)) : error;
+  }
 }

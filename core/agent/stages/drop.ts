@@ -8,7 +8,7 @@ import { quote } from "../../lib/go/quote.ts";
 import { byteSize } from "../../lib/template/byte-text.ts";
 import { type Entry, formatExtracted } from "../entry.ts";
 import { countDropped, type SimpleStage, type StageDeps } from "../stage.ts";
-import { decodeStage, type YamlValue } from "../stage-config.ts";
+import { decodeStage, rewordError, type YamlValue } from "../stage-config.ts";
 import { compileStageRegex } from "./source.ts";
 
 export const DROP_SCHEMA = {
@@ -83,13 +83,9 @@ function longerThan(text: string): Condition {
 }
 
 function olderThan(text: string, { clock }: StageDeps): Condition {
-  try {
-    const age = parseGoDuration(text);
-    return (entry) => entry.time < clock.now() - age;
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new GoError(
-      `drop stage invalid duration, ${text} cannot be converted to a duration: ${reason}`,
-    );
-  }
+  const age = rewordError(
+    () => parseGoDuration(text),
+    (reason) => `drop stage invalid duration, ${text} cannot be converted to a duration: ${reason}`,
+  );
+  return (entry) => entry.time < clock.now() - age;
 }

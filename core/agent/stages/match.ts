@@ -1,18 +1,15 @@
 /** The `match` stage: runs nested stages on the lines that match a selector, or drops them. */
 import { GoError } from "../../lib/go/go-error.ts";
-import { BadRequest } from "../../model/errors.ts";
-import type { Entry } from "../entry.ts";
-import { compileSelector, type EntryPredicate } from "../selector.ts";
+import { compileSelector } from "../selector.ts";
 import {
   type BufferingStage,
   type CompileStages,
   catchStageErrors,
   countDropped,
-  type Next,
   type SimpleStage,
   type StageDeps,
 } from "../stage.ts";
-import { decodeStage, formatGoValue, type YamlValue } from "../stage-config.ts";
+import { decodeStage, formatGoValue, rewordError, type YamlValue } from "../stage-config.ts";
 
 export const MATCH_SCHEMA = {
   selector: "string",
@@ -43,7 +40,10 @@ export function matchStage(
     throw new GoError("match stage configured to drop entries cannot contains stages");
   }
   const matchesSelector = catchStageErrors(
-    parseSelector(selector),
+    rewordError(
+      () => compileSelector(selector),
+      (reason) => `invalid selector syntax for match stage: ${reason}`,
+    ),
     { stage: "match", resultOnError: false },
     deps,
   );
@@ -55,49 +55,15 @@ export function matchStage(
       return false;
     };
   }
-  try {
-    return new ConditionalPipeline(matchesSelector, compileStages(stages!));
-  } catch (error) {
-    if (!(error instanceof BadRequest)) throw error;
-    const text = formatGoValue(config);
-    throw new GoError(
-      `match stage failed to create pipeline from config: ${text}: ${error.message}`,
-    );
-  }
-}
-
-function parseSelector(text: string): EntryPredicate {
-  try {
-    return compileSelector(text);
-  } catch (error) {
-    if (!(error instanceof BadRequest)) throw error;
-    throw new GoError(`invalid selector syntax for match stage: ${error.message}`);
-  }
-}
-
-class ConditionalPipeline implements BufferingStage {
-  readonly #matchesSelector: EntryPredicate;
-  readonly #pipeline: Required<BufferingStage>;
-
-  constructor(matchesSelector: EntryPredicate, pipeline: Required<BufferingStage>) {
-    this.#matchesSelector = matchesSelector;
-    this.#pipeline = pipeline;
-  }
-
-  run(entry: Entry, next: Next): void {
-    if (this.#matchesSelector(entry)) this.#pipeline.run(entry, next);
-    else next(entry);
-  }
-
-  tick(next: Next): void {
-    this.#pipeline.tick(next);
-  }
-
-  end(next: Next): void {
-    this.#pipeline.end(next);
-  }
-
-  bufferedEntries(): Iterable<Entry> {
-    return this.#pipeline.bufferedEntries();
-  }
+  const pipeline = rewordError(
+    () => compileStages(stages!),
+    (reason) =>
+      `match stage failed to create pipeline from config: ${formatGoValue(config)}: ${reason}`,
+  );
+  return {
+    run: (entry, next) => (matchesSelector(entry) ? pipeline.run(entry, next) : next(entry)),
+    tick: (next) => pipeline.tick(next),
+    end: (next) => pipeline.end(next),
+    bufferedEntries: () => pipeline.bufferedEntries(),
+  };
 }

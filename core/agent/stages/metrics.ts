@@ -10,7 +10,7 @@ import {
   VALID_METRIC_NAME,
 } from "../pipeline-metrics.ts";
 import type { SimpleStage, StageDeps } from "../stage.ts";
-import { type Decoded, decodeStage, isMap, type YamlValue } from "../stage-config.ts";
+import { type Decoded, decodeStage, isMap, rewordError, type YamlValue } from "../stage-config.ts";
 
 const METRIC_SCHEMA = {
   type: "string",
@@ -171,13 +171,11 @@ function parseBuckets(configured: YamlValue | undefined): readonly number[] {
 
 function parseIdleMs(text: string | undefined): number {
   if (text === undefined) return DEFAULT_IDLE_MS;
-  let ms: number;
-  try {
-    ms = Number(parseGoDuration(text) / 1_000_000n);
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new GoError(`max_idle_duration could not be parsed as a time.Duration: '${reason}'`);
-  }
+  const idleNs = rewordError(
+    () => parseGoDuration(text),
+    (reason) => `max_idle_duration could not be parsed as a time.Duration: '${reason}'`,
+  );
+  const ms = Number(idleNs / 1_000_000n);
   if (ms < 1000) throw new GoError("max_idle_duration must be greater or equal than 1s");
   return ms;
 }

@@ -8,7 +8,7 @@ import { GoError } from "../../lib/go/go-error.ts";
 import type { Regex } from "../../lib/regex/regex.ts";
 import type { Entry } from "../entry.ts";
 import type { BufferingStage, Next, StageDeps } from "../stage.ts";
-import { decodeStage, type YamlValue } from "../stage-config.ts";
+import { decodeStage, rewordError, type YamlValue } from "../stage-config.ts";
 import { compileStageRegex } from "./source.ts";
 
 export const MULTILINE_SCHEMA = {
@@ -100,10 +100,6 @@ export class MultilineStage implements BufferingStage {
 }
 
 function parseWaitMs(text: string): number {
-  try {
-    return Number(parseGoDuration(text) / 1_000_000n);
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new GoError(`multiline stage \`max_wait_time\` parse error: ${reason}`);
-  }
+  const reword = (reason: string) => `multiline stage \`max_wait_time\` parse error: ${reason}`;
+  return Number(rewordError(() => parseGoDuration(text), reword) / 1_000_000n);
 }

@@ -1,8 +1,8 @@
 /** Helpers for the `source` and regex settings that several stages share. */
 import { GoError } from "../../lib/go/go-error.ts";
 import { compileRegex, type Regex } from "../../lib/regex/regex.ts";
-import { BadRequest } from "../../model/errors.ts";
 import { type Entry, formatExtracted } from "../entry.ts";
+import { rewordError } from "../stage-config.ts";
 
 /**
  * Returns the named extracted value, or the line if no source is set. Returns undefined if the
@@ -18,10 +18,8 @@ export function checkSource(source: string | undefined): void {
 }
 
 export function compileStageRegex(pattern: string, errorPrefix: string): Regex {
-  try {
-    return compileRegex(pattern);
-  } catch (error) {
-    if (error instanceof BadRequest) throw new GoError(`${errorPrefix}: ${error.message}`);
-    throw error;
-  }
+  return rewordError(
+    () => compileRegex(pattern),
+    (reason) => `${errorPrefix}: ${reason}`,
+  );
 }
