@@ -143,13 +143,10 @@ export class Batcher {
   }
 
   #closeBatch(): void {
-    const tenants = new Map<string, Stream[]>();
-    for (const stream of this.#streams.values()) {
-      const tenant = stream.labels.get(TENANT_LABEL) ?? "";
-      const streams = tenants.get(tenant);
-      if (streams === undefined) tenants.set(tenant, [stream]);
-      else streams.push(stream);
-    }
+    const tenants = Map.groupBy(
+      this.#streams.values(),
+      ({ labels }) => labels.get(TENANT_LABEL) ?? "",
+    );
     for (const [tenant, streams] of tenants)
       this.#closedBatches.push(this.#encodeBatch(tenant, streams));
     this.#streams.clear();

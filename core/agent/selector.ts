@@ -44,14 +44,9 @@ function compileLabelPredicate(
   matchers: readonly CompiledMatcher[],
 ): (labels: LabelSet) => boolean {
   const cache = new WeakMap<LabelSet, boolean>();
-  return (labels) => {
-    let matches = cache.get(labels);
-    if (matches === undefined) {
-      matches = matchers.every(({ name, test }) => test(labels.get(name) ?? ""));
-      cache.set(labels, matches);
-    }
-    return matches;
-  };
+  const matches = (labels: LabelSet) =>
+    matchers.every(({ name, test }) => test(labels.get(name) ?? ""));
+  return (labels) => cache.getOrInsertComputed(labels, matches);
 }
 
 /**

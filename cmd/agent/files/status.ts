@@ -43,11 +43,7 @@ export function describeFileTargets(
   // Each target has its own LabelSet object, so that identifies the target.
   const filesByTarget = new Map<LabelSet, string[]>();
   for (const [name, targets] of targetsByFile) {
-    for (const { labels } of targets) {
-      const names = filesByTarget.get(labels) ?? [];
-      names.push(name);
-      filesByTarget.set(labels, names);
-    }
+    for (const { labels } of targets) filesByTarget.getOrInsert(labels, []).push(name);
   }
   const describeFile = (name: string): Label => {
     const file = progress.get(name);

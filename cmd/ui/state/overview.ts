@@ -67,8 +67,7 @@ export async function loadOverview(
     };
     const query = buildSelector(matchPresent(name));
     const { series } = await fetchCounts("line_counts", bounds, { query, step, by: name }, signal);
-    const byValue = new Map<string, typeof series>();
-    for (const item of series) byValue.set(item.value, [...(byValue.get(item.value) ?? []), item]);
+    const byValue = Map.groupBy(series, ({ value }) => value);
     return Array.from(byValue, ([value, valueSeries]) => {
       const countPerStep = (levelFilter?: string) => {
         const totals = steps.map(() => 0);

@@ -147,12 +147,10 @@ export class FieldDetector {
 
   #getStream(labels: Labels): StreamId {
     const key = labels.map(([name]) => name).join(",");
-    let stream = this.#placeholderStreams.get(key);
-    if (stream === undefined) {
-      stream = { labels: labels.map(([name]) => [name, "x"] as const), fingerprint: 0n };
-      this.#placeholderStreams.set(key, stream);
-    }
-    return stream;
+    return this.#placeholderStreams.getOrInsertComputed(key, () => ({
+      labels: labels.map(([name]) => [name, "x"] as const),
+      fingerprint: 0n,
+    }));
   }
 }
 

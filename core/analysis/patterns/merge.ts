@@ -88,8 +88,7 @@ class PatternGroups {
       return sum;
     }
     const cluster = this.#cluster(level, pattern);
-    const existing = this.#groups.getOrInsertComputed(cluster, () => empty);
-    return existing;
+    return this.#groups.getOrInsert(cluster, empty);
   }
 
   *all(): Generator<PatternSum> {
