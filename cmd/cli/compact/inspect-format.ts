@@ -137,6 +137,6 @@ function* formatBounds(fromMs: number | undefined, throughMs: number | undefined
   yield `time         ${formatMillis(fromMs)} to ${formatMillis(throughMs)}`;
 }
 
-function formatMillis(ms: number): string {
+export function formatMillis(ms: number): string {
   return printNanos(msToNs(ms));
 }

@@ -3,7 +3,6 @@
  * and its label cardinality.
  */
 import { type ArgsDef, defineCommand } from "citty";
-import { msToNs, printNanos } from "../../../core/model/time.ts";
 import {
   type BucketStats,
   bucketStats,
@@ -22,6 +21,7 @@ import {
   parseSubcommandFlags,
   QUIET_ARGS,
 } from "./bucket-tools.ts";
+import { formatMillis } from "./inspect-format.ts";
 
 const DEFAULT_TOP = 20;
 
@@ -144,10 +144,6 @@ function* formatOmitted(count: number, maxRows: number, noun: string): Generator
 
 function formatEstimate(count: number, exact: boolean): string {
   return exact ? String(count) : `~${count}`;
-}
-
-function formatMillis(ms: number): string {
-  return printNanos(msToNs(ms));
 }
 
 function formatDay(ms: number): string {

@@ -8,6 +8,7 @@
  */
 import { batch, signal } from "@preact/signals";
 import { backoffMs } from "../../../core/lib/concurrency/backoff.ts";
+import { maxBigInt, minBigInt } from "../../../core/model/bigints.ts";
 import { pluralize } from "../text/format-number.ts";
 import { encodeForm, errorMessage } from "./api.ts";
 import { credentials } from "./credentials.ts";
@@ -156,7 +157,7 @@ export class LiveTail {
         : "no connection (a proxy must forward WebSockets and the Host header)";
       this.connectionError.value = `${reason || hint}; reconnecting`;
       if (this.#lastActivity)
-        this.#gapStart ??= maxTime(this.#since, this.#lastActivity - BACKFILL_MARGIN_NS);
+        this.#gapStart ??= maxBigInt(this.#since, this.#lastActivity - BACKFILL_MARGIN_NS);
       // A WebSocket does not expose a 401, so detect it with an HTTP request.
       loadSession().catch(() => {});
       this.#failures++;
@@ -180,8 +181,8 @@ export class LiveTail {
     if (before) times.push(before.start, before.end - 1n);
     const count = (before?.count ?? 0) + listed.length + unlisted;
     this.dropped.value = {
-      start: times.reduce((a, b) => (a < b ? a : b)),
-      end: times.reduce(maxTime) + 1n,
+      start: times.reduce(minBigInt),
+      end: times.reduce(maxBigInt) + 1n,
       count,
     };
   }
@@ -233,8 +234,4 @@ function buildSubprotocols(): string[] {
     btoa(text).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
   const present = Object.entries(headers).filter(([, value]) => value !== "");
   return ["lokits.v1", ...present.map(([name, value]) => `lokits.${name}.${base64Url(value)}`)];
-}
-
-function maxTime(a: bigint, b: bigint): bigint {
-  return a > b ? a : b;
 }

@@ -3,6 +3,8 @@
  * lines may share one, stdout and stderr overtake each other, and a long line has the time of its
  * first part. So reading resumes a little early, and each stream skips what it has had.
  */
+
+import { maxBigInt, minBigInt } from "../../model/bigints.ts";
 import type { Position } from "../positions.ts";
 import type { DockerLine } from "./docker-logs.ts";
 
@@ -35,14 +37,14 @@ export function advanceCursor(
   const last = cursor[stream];
   return {
     ...cursor,
-    sinceNs: min(max(cursor.sinceNs, time - SECOND_NS), min(time, unfinishedNs)),
+    sinceNs: minBigInt(maxBigInt(cursor.sinceNs, time - SECOND_NS), minBigInt(time, unfinishedNs)),
     [stream]: { time, count: time === last.time ? last.count + 1n : 1n },
   };
 }
 
 /** The first time after all lines that were read. */
 export function findEndNs({ sinceNs, stdout, stderr }: DockerCursor): bigint {
-  return stdout.count + stderr.count === 0n ? sinceNs : max(stdout.time, stderr.time) + 1n;
+  return stdout.count + stderr.count === 0n ? sinceNs : maxBigInt(stdout.time, stderr.time) + 1n;
 }
 
 /** Returns a filter for the lines of one response that starts at `cursor.sinceNs`. */
@@ -91,6 +93,3 @@ export function parseCursor(position: Position | undefined): DockerCursor | unde
   const lastLine = (at: number) => ({ time: numbers[at] ?? 0n, count: numbers[at + 1] ?? 0n });
   return { sinceNs: numbers[0]!, stdout: lastLine(1), stderr: lastLine(3) };
 }
-
-const min = (a: bigint, b: bigint) => (a < b ? a : b);
-const max = (a: bigint, b: bigint) => (a > b ? a : b);
