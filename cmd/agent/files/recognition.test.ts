@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
-import { appendFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, utimesSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { until } from "../../../adapters/runtime/bun/testing/until.ts";
@@ -108,6 +108,18 @@ test("stopping midway through a compressed rotation neither repeats nor loses li
     assert.ok(server.lines.length < 900);
     assert.deepEqual(await runAgentOnce(), []);
     assert.deepEqual(server.received(), [...lines, "new"]);
+  }));
+
+test("a compressed rotation whose lines end in CR alone is reported, not sent", () =>
+  withHarness(async ({ folder, logPath, runAgentOnce, server }) => {
+    writeFileSync(logPath, "");
+    await runAgentOnce();
+    appendFileSync(logPath, "one\rtwo\r");
+    execSync("mv app.log app.log.1; echo new > app.log; gzip app.log.1", { cwd: folder });
+    const later = new Date(Date.now() + 120_000);
+    utimesSync(`${logPath}.1.gz`, later, later);
+    assert.match((await runAgentOnce()).join(), /app\.log\.1\.gz.*CR alone/);
+    assert.deepEqual(server.received(), ["new"]);
   }));
 
 test("a rotated file that cannot be found is logged and counted once", () =>
