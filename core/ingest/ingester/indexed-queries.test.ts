@@ -259,3 +259,23 @@ test("a log query that is read in time windows returns the lines of one that is 
   }
   assert.ok(takeFastPathUses().timeWindows! > 10);
 });
+
+test("a window with many matches is read only up to the limit, and further after duplicates", async (t) => {
+  configureFastPaths("timeWindows.minChunks=1,timeWindows.bytesPerLine=15");
+  t.after(() => configureFastPaths(""));
+  const testbed = new Testbed();
+  for (let part = 0; part < 100; part++) {
+    const toTime = (line: number) => EPOCH + (BigInt(30 * part + line) * SECOND) / 10n;
+    await testbed.push(times(30, (line) => createEntry(line % 3, toTime(line), IDS[0]!)));
+    await testbed.index();
+  }
+  for (const direction of ["forward", "backward"]) {
+    const page = { limit: 20, direction };
+    const compare = () => testbed.compare('{app="x"} |= "id="', EPOCH, EPOCH + 300n * SECOND, page);
+    testbed.view = VIEWS[0]!;
+    const { headLines } = await compare();
+    assert.ok(headLines <= 60, `${direction}: ${headLines} lines`);
+    testbed.view = VIEWS[1]!;
+    await compare();
+  }
+});

@@ -177,8 +177,13 @@ export class IndexScan {
   /**
    * Aggregates the rows that the index can answer, and narrows each target's span to the rows that
    * must still be read. `timeRange` applies to the targets that have no `extent`.
+   * `shorten` gets the times of a log query's matches, and returns the range that is still needed.
    */
-  async run(targets: readonly ScanTarget[], timeRange: ScanBounds): Promise<void> {
+  async run(
+    targets: readonly ScanTarget[],
+    timeRange: ScanBounds,
+    shorten?: (matchTimesMs: readonly number[]) => ScanBounds,
+  ): Promise<void> {
     if (targets.length === 0) return;
     const { stats } = this.#context;
     if (this.bypassReason !== undefined)
@@ -186,9 +191,9 @@ export class IndexScan {
     const builder = new SearchUnitBuilder(this.#consumers, timeRange);
     builder.addTargets(targets);
     await this.#context.memory.child().use(async (memory) => {
-      const narrower = new SpanNarrower(stats, memory, timeRange);
+      const narrower = new SpanNarrower(stats, memory, { listsMatchTimes: shorten !== undefined });
       await this.#scanUnits(builder.build(), timeRange, narrower, memory);
-      narrower.apply(targets);
+      narrower.apply(targets, shorten?.(narrower.matchTimesMs!) ?? timeRange);
     });
   }
 

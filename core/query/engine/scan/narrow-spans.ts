@@ -37,21 +37,18 @@ const REASON_NOT_STORED = "they are not stored";
 const ROW_LIST_BYTES = 100;
 const LISTED_ROW_BYTES = 8;
 
-interface SelectedRuns extends MsBounds {
-  readonly runs: SelectedRun[];
-}
-
 export class SpanNarrower {
+  /** The milliseconds of the rows that the index has found to match, if they were asked for. */
+  readonly matchTimesMs: number[] | undefined;
   readonly #memory: MemoryReservation;
   readonly #stats: ScanStats;
   /** Bitmaps are compact, which matters because all selections are in memory at the same time. */
   readonly #storedRows = new Map<ScanTarget, RowSet>();
-  readonly #memoryRows = new Map<ScanTarget, SelectedRuns>();
+  readonly #memoryRows = new Map<ScanTarget, (SelectedRun & MsBounds)[]>();
   readonly #textGroups = new Map<ScanTarget, IndexedGroup[]>();
-  readonly #timeRange: ScanBounds;
 
-  constructor(stats: ScanStats, memory: MemoryReservation, timeRange: ScanBounds) {
-    this.#timeRange = timeRange;
+  constructor(stats: ScanStats, memory: MemoryReservation, { listsMatchTimes = false } = {}) {
+    this.matchTimesMs = listsMatchTimes ? [] : undefined;
     this.#memory = memory;
     this.#stats = stats;
   }
@@ -66,23 +63,21 @@ export class SpanNarrower {
   ) {
     // An in-memory target can come here once per run, but its reason is counted only once.
     if (!this.#memoryRows.has(target)) addTextReason(this.#stats, reason);
-    if (rows !== "all" && reason === REASON_RETURNS_LINES)
+    if (rows !== "all" && reason === REASON_RETURNS_LINES) {
       target.selectedRows = (target.selectedRows ?? 0) + rows.length;
+      if (timestamps !== undefined && this.matchTimesMs !== undefined) {
+        this.#memory.reserve(LISTED_ROW_BYTES * rows.length);
+        for (const row of rows) this.matchTimesMs.push(getTimeMs(run, row, timestamps));
+      }
+    }
     if (target.span!.kind !== "memory") {
       this.#storedRows.set(target, rows === "all" ? rows : toBitmap(rows, run.rows));
       return;
     }
     this.#memory.reserve(ROW_LIST_BYTES + (rows === "all" ? 0 : LISTED_ROW_BYTES * rows.length));
-    const selection = this.#memoryRows.get(target) ?? {
-      runs: [],
-      firstMs: Infinity,
-      lastMs: -Infinity,
-    };
     const { firstMs, lastMs } = findBounds(run, rows, timestamps);
-    selection.firstMs = Math.min(selection.firstMs, firstMs);
-    selection.lastMs = Math.max(selection.lastMs, lastMs);
-    selection.runs.push({ run: run as PartRun, rows });
-    this.#memoryRows.set(target, selection);
+    const runs = this.#memoryRows.getOrInsertComputed(target, () => []);
+    runs.push({ run: run as PartRun, rows, firstMs, lastMs });
   }
 
   /** Leaves all rows that a target has in a group to the text scan, if its runs cannot be listed. */
@@ -92,22 +87,34 @@ export class SpanNarrower {
     this.#textGroups.set(target, textGroups);
   }
 
-  /** Updates the `span` of each target. It becomes undefined if nothing is left to read. */
-  apply(targets: readonly ScanTarget[]): void {
+  /**
+   * Updates the `span` of each target. It becomes undefined if nothing is left to read. `timeRange`
+   * may be shorter than the range that was searched.
+   */
+  apply(targets: readonly ScanTarget[], timeRange: ScanBounds): void {
+    const rangeMs = { firstMs: nsToMsCeil(timeRange.low), lastMs: nsToMsCeil(timeRange.high) };
     for (const target of targets) {
       const span = target.span!;
       if (span.kind === "stored") target.span = this.#narrowStored(target, span);
       else if (span.kind === "memory" && span.indexed !== undefined)
-        target.span = this.#narrowInMemory(target, span.indexed);
+        target.span = this.#narrowInMemory(target, span.indexed, timeRange, rangeMs);
       else addTextReason(this.#stats, REASON_NOT_STORED);
     }
   }
 
-  #narrowInMemory(target: ScanTarget, index: MemoryIndex): Span | undefined {
-    const bounds = this.#memoryRows.get(target);
-    const textRange = target.extent ?? this.#timeRange;
+  #narrowInMemory(
+    target: ScanTarget,
+    index: MemoryIndex,
+    timeRange: ScanBounds,
+    rangeMs: MsBounds,
+  ): Span | undefined {
+    const runs = (this.#memoryRows.get(target) ?? []).filter(
+      ({ firstMs, lastMs }) => lastMs >= rangeMs.firstMs && firstMs <= rangeMs.lastMs,
+    );
+    const bounds = runs.length === 0 ? undefined : runs.reduce<MsBounds>(joinBounds, runs[0]!);
+    const textRange = target.extent ?? timeRange;
     const textGroups = this.#textGroups.get(target);
-    const span = index.select({ runs: bounds?.runs ?? [], bounds, textRange, textGroups });
+    const span = index.select({ runs, bounds, textRange, textGroups });
     if (span !== undefined && bounds === undefined) addTextReason(this.#stats, REASON_NOT_STORED);
     return span;
   }
@@ -177,8 +184,16 @@ function findBounds(
 ): MsBounds {
   if (rows === "all" || rows.length === 0 || timestamps === undefined)
     return { firstMs: nsToMsCeil(run.minTime), lastMs: nsToMsCeil(run.maxTime) };
-  const toMs = (row: number) => timestamps.baseMs + timestamps.offsets[run.firstRow + row]!;
+  const toMs = (row: number) => getTimeMs(run, row, timestamps);
   return { firstMs: toMs(rows[0]!), lastMs: toMs(rows.at(-1)!) };
+}
+
+function getTimeMs(run: IndexedRows, row: number, { baseMs, offsets }: Timestamps): number {
+  return baseMs + offsets[run.firstRow + row]!;
+}
+
+function joinBounds(a: MsBounds, b: MsBounds): MsBounds {
+  return { firstMs: Math.min(a.firstMs, b.firstMs), lastMs: Math.max(a.lastMs, b.lastMs) };
 }
 
 function withSelection(

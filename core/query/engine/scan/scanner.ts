@@ -36,6 +36,7 @@ import { FETCH_BOUNDS, type FetchBounds, isBeyondPage } from "../spans/prefetch.
 import {
   estimateLineBytes,
   listSpans,
+  overlapsWindow,
   type ScanWindow,
   type SourceSpan,
 } from "../spans/scan-order.ts";
@@ -45,7 +46,12 @@ import { mayExtract } from "./extracted-scan.ts";
 import { createIdFilter } from "./id-filter.ts";
 import { IndexScan, locateChunks } from "./index-scan.ts";
 import type { Scanner } from "./query-context.ts";
-import { planTimeWindows, readTimeWindows } from "./time-windows.ts";
+import {
+  planTimeWindows,
+  readTimeWindows,
+  shortenWindow,
+  type TimeWindow,
+} from "./time-windows.ts";
 
 export type LineSource = Pick<LogSource, "streams">;
 
@@ -109,7 +115,7 @@ export class SourceScanner implements Scanner {
           return yield* readTimeWindows(spans, windows, (inputs, window) =>
             readInOrder(inputs, window, context, {
               fetch,
-              narrow: narrowByIndex(index, window, context, true),
+              narrow: narrowByIndex(index, window, context),
             }),
           );
         }
@@ -139,14 +145,14 @@ export class SourceScanner implements Scanner {
       const listed = await findSpans({ ...order, ...hints });
       const spans = starts?.begin(listed) ? skipEarlierRows(listed, starts, request) : listed;
       const windows = planTimeWindows(spans, request);
-      const read = (inputs: SourceSpan[], window: ScanRequest) => {
+      const read = (inputs: SourceSpan[], window: ScanRequest | TimeWindow) => {
         const { from, through } = window;
         const batcher =
           workers &&
           new FilterTaskBatcher({ log, literals, from, through }, workers, taskBytes, context);
         return readInOrder(inputs, window, context, {
           fetch,
-          narrow: narrowByIndex(index, window, context, windows !== undefined),
+          narrow: narrowByIndex(index, window, context),
           wrap: batcher && ((narrowed) => batcher.wrapSpans(narrowed)),
         });
       };
@@ -330,18 +336,30 @@ function createCancellableContext(parentContext: ScanContext) {
 /** Returns a callback that uses the index to cut spans down to the rows that may match. */
 function narrowByIndex(
   index: IndexScan,
-  { from, through }: ScanWindow,
+  window: ScanRequest | TimeWindow,
   context: ScanContext,
-  clipsByTime: boolean,
 ): NarrowSpans {
-  if (clipsByTime) index.clipByTime();
-  return async (targets) => {
+  const timeWindow = "mayShorten" in window ? window : undefined;
+  if (timeWindow !== undefined) index.clipByTime();
+  const getRange = () => ({ low: window.from, high: window.through - 1n });
+  return async (wave) => {
+    const { from, through } = window;
+    // The others are not read, since the window has been shortened.
+    const targets = wave.filter(({ span }) => overlapsWindow(span!, window));
     for (const target of targets) {
       const { span, age, neededFrom = from } = target;
       if (neededFrom > from)
         target.extent = { span: span!, age, low: neededFrom, high: through - 1n };
     }
     if (index.bypassReason === undefined) await locateChunks(targets, context);
-    await index.run(targets, { low: from, high: through - 1n });
+    if (!timeWindow?.mayShorten) return await index.run(targets, getRange());
+    timeWindow.mayShorten = false;
+    await index.run(targets, getRange(), (matchTimesMs) => {
+      shortenWindow(timeWindow, matchTimesMs);
+      // The ordered scan would guess from these counts that it needs only some of the spans.
+      if (window.from > from || window.through < through)
+        for (const target of targets) target.selectedRows = 0;
+      return getRange();
+    });
   };
 }

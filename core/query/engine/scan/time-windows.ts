@@ -1,11 +1,13 @@
 /**
  * Reads a log query with a limit in growing windows of time, if it lists many unflushed lines. Their
  * chunks all span the whole range, so ordering them rules none out, and opening one reads all of it.
- * Within a window, only the parts of that time are searched and read.
+ * Within a window, only the parts of that time are searched. If the index finds more matches in it than
+ * the limit, the window is shortened before any text is read.
  */
 import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
 import { EMPTY_BLOCK } from "../../../model/block.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
+import { msToNs, startOfMs } from "../../../model/time.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { sliceRows } from "../../../storage/chunk/replicas.ts";
 import { estimateLineBytes, overlapsWindow, type SourceSpan } from "../spans/scan-order.ts";
@@ -18,6 +20,25 @@ const MIN_FIRST_FRACTION = 1 / GROWTH ** 4;
 const MAX_FRACTION = 1 / 4;
 /** The first window assumes that a filter accepts one of this many lines. */
 const LINES_PER_MATCH = 32;
+/** A shortened window has this many times the limit, since some matches may turn out to be duplicates. */
+const MATCHES_PER_WANTED_LINE = 9 / 8;
+
+export interface TimeWindow extends ScanRequest {
+  from: bigint;
+  through: bigint;
+  /** Set until the first of its rows is read. The rest of a shortened window is read whole. */
+  mayShorten: boolean;
+}
+
+/** Ends a window after enough of these matches. `readTimeWindows` goes on with its rest if need be. */
+export function shortenWindow(window: TimeWindow, matchTimesMs: readonly number[]): void {
+  const count = Math.ceil(MATCHES_PER_WANTED_LINE * window.limit!);
+  if (matchTimesMs.length <= count) return;
+  const sorted = Float64Array.from(matchTimesMs).sort();
+  if (window.direction === "forward")
+    window.through = minBigInt(window.through, msToNs(sorted[count - 1]!) + 1n);
+  else window.from = maxBigInt(window.from, startOfMs(sorted.at(-count)!));
+}
 
 /** Returns the windows in the order of the scan, or undefined if the range is best read whole. */
 export function planTimeWindows(
@@ -70,17 +91,19 @@ function measureLines(spans: readonly SourceSpan[], request: ScanRequest) {
 export async function* readTimeWindows(
   spans: readonly SourceSpan[],
   windows: readonly ScanRequest[],
-  read: (spans: SourceSpan[], window: ScanRequest) => AsyncIterable<ScannedBlock>,
+  read: (spans: SourceSpan[], window: TimeWindow) => AsyncIterable<ScannedBlock>,
 ): AsyncGenerator<ScannedBlock> {
-  for (const window of windows) {
+  const queue = windows.map((window): TimeWindow => ({ ...window, mayShorten: true }));
+  for (let window = queue.shift(); window !== undefined; window = queue.shift()) {
+    const { from, through } = window;
     const isForward = window.direction === "forward";
     const start = isForward ? window.from : window.through - 1n;
     // This lets the consumer emit the rows of the previous window, and stop if they are enough.
     yield { stream: spans[0]!.stream, block: EMPTY_BLOCK, watermark: start };
     const inputs = spans
       .filter(
-        ({ span, neededFrom = window.from }) =>
-          neededFrom < window.through && overlapsWindow(span!, window),
+        ({ span, neededFrom = from }) =>
+          neededFrom < through && overlapsWindow(span!, { from, through }),
       )
       .map(({ stream, span, age, chunk, neededFrom }) => ({
         stream,
@@ -100,5 +123,7 @@ export async function* readTimeWindows(
         watermark: isForward ? maxBigInt(position, start) : minBigInt(position, start),
       };
     }
+    if (window.from > from) queue.unshift({ ...window, from, through: window.from });
+    if (window.through < through) queue.unshift({ ...window, from: window.through, through });
   }
 }

@@ -18,6 +18,7 @@ export interface FetchBounds {
  */
 const SHORT_SCAN_INITIAL_SPANS = 4;
 const INITIAL_SPANS = 32;
+const SMALL_SPAN_BYTES = 16 << 10;
 
 export const FETCH_BOUNDS: FetchBounds = { bytes: 48 << 20, spans: 128 };
 
@@ -58,6 +59,14 @@ export function taskInputBytes(span: Span): number {
   return TASK_SPAN_BYTES + (span.bytes || (span.lineBytes ?? 0));
 }
 
+/**
+ * Small chunks of an ingester share frames, and those that are opened together decode each frame only
+ * once. They therefore count as a fraction of a span, which is a power of two so that sums are exact.
+ */
+function countSpan({ kind, bytes }: Span): number {
+  return kind === "memory" && bytes > 0 && bytes < SMALL_SPAN_BYTES ? 1 / 64 : 1;
+}
+
 export function isBeyondPage(span: Span): boolean {
   return span.kind === "remote" && span.isBeyondPage === true;
 }
@@ -73,6 +82,7 @@ export class Prefetcher {
   #next = 0;
   /** Whether the scan has needed more lines than the ingesters sent at once. */
   #isBeyondPage = false;
+  #pendingSpans = 0;
   #pendingBytes = 0;
   /** Running totals since the start of the scan. */
   #openedBytes = 0;
@@ -114,6 +124,7 @@ export class Prefetcher {
       return await pending.blocks;
     } finally {
       this.#pending.delete(span);
+      this.#pendingSpans -= countSpan(span);
       this.#pendingBytes -= pending.bytes;
       this.#memory.release(pending.reservedBytes);
     }
@@ -140,10 +151,10 @@ export class Prefetcher {
       const span = this.#spans[this.#next]!;
       if (this.#taken.has(span) || this.#pending.has(span)) continue;
       const hasRoom = this.#pendingBytes + span.bytes <= this.#bounds.bytes;
-      if (!hasRoom || this.#pending.size >= this.#bounds.spans) return;
+      if (!hasRoom || this.#pendingSpans >= this.#bounds.spans) return;
       const isRequired =
         requiredBytes !== undefined && this.#openedBytes + span.bytes <= requiredBytes;
-      if (!isRequired && this.#pending.size >= window) return;
+      if (!isRequired && this.#pendingSpans >= window) return;
       if (isBeyondPage(span) && !this.#isBeyondPage) return;
       // Remote spans arrive in batches, so a large guess would delay the spans that are needed.
       const isGuess = requiredBytes !== undefined && !isRequired;
@@ -160,6 +171,7 @@ export class Prefetcher {
       reservedBytes: worstCaseBytes(span),
     };
     this.#pending.set(span, pending);
+    this.#pendingSpans += countSpan(span);
     this.#pendingBytes += pending.bytes;
     this.#openedBytes += span.bytes;
     // `take` reports the failure; until then it must not count as unhandled.
