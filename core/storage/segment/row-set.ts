@@ -7,6 +7,8 @@
  */
 import type { RowSet } from "../../ports/chunk-index.ts";
 
+const NO_ROW = 2 ** 30;
+
 export function newBitmap(rows: number): Int32Array {
   return new Int32Array((rows + 31) >> 5);
 }
@@ -62,6 +64,16 @@ function maskedWord(bitmap: Int32Array, index: number, first: number, end: numbe
   if (index === first >> 5) word &= -1 << (first & 31);
   if (index === end >> 5) word &= ~(-1 << (end & 31));
   return word;
+}
+
+/** Returns the set's first row from `first` on, or a number beyond all rows if there is none. */
+export function findNextRow(set: RowSet, first: number): number {
+  if (typeof set === "string") return set === "all" ? first : NO_ROW;
+  for (let index = first >> 5; index < set.length; index++) {
+    const word = index === first >> 5 ? set[index]! & (-1 << (first & 31)) : set[index]!;
+    if (word !== 0) return (index << 5) + 31 - Math.clz32(word & -word);
+  }
+  return NO_ROW;
 }
 
 /** Counts the set's rows in [first, end). */

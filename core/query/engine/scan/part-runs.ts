@@ -8,7 +8,7 @@ import { cacheLast } from "../../../model/maps.ts";
 import { nsToMsCeil } from "../../../model/time.ts";
 import type { IndexAccess, RowSet } from "../../../ports/chunk-index.ts";
 import type { IndexedGroup, MemorySpan, PartRun } from "../../../ports/log-source.ts";
-import { countRows } from "../../../storage/segment/row-set.ts";
+import { findNextRow } from "../../../storage/segment/row-set.ts";
 import type { ScanBounds, ScanTarget } from "../spans/scan-order.ts";
 import type { GroupRuns } from "./batch-rows.ts";
 
@@ -95,15 +95,18 @@ export class PartRuns {
     const { targets: all, numbers } = this.#table;
     const targets: ScanTarget[] = [];
     const runs: PartRun[] = [];
-    for (let position = this.#first, firstRun = 0; position < this.#end; position++) {
-      const offset = FIELDS * position;
-      const key = numbers[offset + KEY]!;
-      while (firstRun < keys.length && keys[firstRun]! < key) firstRun++;
-      for (let run = firstRun; run < keys.length && keys[run] === key; run++) {
+    let first = this.#first;
+    for (let run = 0; run < keys.length && first < this.#end; run++) {
+      const row = findNextRow(possible, firstRows[run]!);
+      while (run < keys.length && firstRows[run + 1]! <= row) run++;
+      const key = keys[run] ?? Number.POSITIVE_INFINITY;
+      while (first < this.#end && numbers[FIELDS * first + KEY]! < key) first++;
+      for (let position = first; position < this.#end; position++) {
+        const offset = FIELDS * position;
+        if (numbers[offset + KEY] !== key) break;
+        if (!mayHaveRows(source, numbers, position)) continue;
         const firstRow = firstRows[run]!;
         const rows = firstRows[run + 1]! - firstRow;
-        if (possible !== "all" && countRows(possible, firstRow, firstRow + rows) === 0) continue;
-        if (!mayHaveRows(source, numbers, position)) break;
         const isWhole =
           numbers[offset + FIRST_MS]! < source.firstMs &&
           numbers[offset + LAST_MS]! > source.lastMs &&

@@ -10,7 +10,7 @@ import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { msToNs, startOfMs } from "../../../model/time.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { sliceRows } from "../../../storage/chunk/replicas.ts";
-import { estimateLineBytes, overlapsWindow, type SourceSpan } from "../spans/scan-order.ts";
+import { estimateBytesWithin, overlapsWindow, type SourceSpan } from "../spans/scan-order.ts";
 import type { ScannedBlock, ScanRequest } from "../spans/scan-request.ts";
 import { searchesForId } from "./id-filter.ts";
 
@@ -77,10 +77,9 @@ function measureLines(spans: readonly SourceSpan[], request: ScanRequest) {
     if (span.kind === "remote") return undefined;
     if (span.kind !== "memory" || !span.indexed || !overlapsWindow(span, request)) continue;
     lines.chunks++;
-    const end = span.maxTime + 1n;
     const from = maxBigInt(input.neededFrom ?? span.minTime, request.from);
-    const through = minBigInt(end, request.through);
-    lines.bytes += (estimateLineBytes(span) * Number(through - from)) / Number(end - span.minTime);
+    const through = minBigInt(span.maxTime + 1n, request.through);
+    lines.bytes += estimateBytesWithin(span, { from, through });
     lines.from = minBigInt(lines.from, from);
     lines.through = maxBigInt(lines.through, through);
   }

@@ -19,6 +19,7 @@ import {
   blockPosition,
   byLow,
   bytesAtStart,
+  estimateBytesWithin,
   estimateLineBytes,
   listParts,
   nextPosition,
@@ -330,7 +331,10 @@ function opensBeyondPage(progress: StreamProgress): boolean {
  * queue are sorted.
  */
 function takeWave(queue: SourceSpan[], bytes: number, window: ScanWindow): SourceSpan[] {
-  const totalBytes = queue.reduce((sum, { span }) => sum + estimateLineBytes(span!), 0);
+  // An ingester's chunks share row groups, which each wave would search again.
+  const measure = (span: Span) =>
+    span.kind === "memory" ? estimateBytesWithin(span, window) : estimateLineBytes(span);
+  const totalBytes = queue.reduce((sum, { span }) => sum + measure(span!), 0);
   if (totalBytes <= bytes) return queue.splice(0);
   const keyed = queue
     .splice(0)
@@ -338,7 +342,7 @@ function takeWave(queue: SourceSpan[], bytes: number, window: ScanWindow): Sourc
   for (const { input } of keyed.sort((a, b) => byLow(a.bounds, b.bounds))) queue.push(input);
   let count = 0;
   for (let waveBytes = 0; waveBytes <= bytes && count < queue.length; count++)
-    waveBytes += estimateLineBytes(queue[count]!.span!);
+    waveBytes += measure(queue[count]!.span!);
   return queue.splice(0, count);
 }
 

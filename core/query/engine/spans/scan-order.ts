@@ -218,6 +218,13 @@ export function estimateLineBytes(span: Span): number {
   return span.lineBytes ?? span.bytes;
 }
 
+/** Assumes that the span's lines are spread evenly over its time. */
+export function estimateBytesWithin(span: Span, range: Pick<ScanWindow, "from" | "through">) {
+  const end = span.maxTime + 1n;
+  const overlap = Number(minBigInt(end, range.through) - maxBigInt(span.minTime, range.from));
+  return (estimateLineBytes(span) * Math.max(0, overlap)) / Number(end - span.minTime);
+}
+
 /** Whether each span ends before the next one begins. */
 export function areDisjoint(spans: readonly ScanBounds[]): boolean {
   for (let index = 1; index < spans.length; index++)
