@@ -1,9 +1,11 @@
 /**
  * File fingerprints, which let the agent recognise a log file after it was renamed or copied. A
  * fingerprint is saved with the read offset, in the format
- * `device:inode:tailChecksum:createdMs:headChecksum:lastCopyCreatedMs[:finished]`.
+ * `device:inode:tailChecksum:createdMs:headChecksum@seenMs:lastCopyCreatedMs[:finished]`. Release
+ * 0.6.0 ignores `@seenMs` in that place.
  */
 import { type Stats, statSync } from "node:fs";
+import { dirname } from "node:path";
 
 export interface FileFingerprint {
   /** The file's device and inode numbers, formatted as `device:inode`. */
@@ -19,6 +21,8 @@ export interface FileFingerprint {
   readonly createdMs: number;
   /** For copy-and-truncate log rotation, the creation time of the latest copy, or 0 if unknown. */
   readonly lastCopyCreatedMs: number;
+  /** When the file last had the content that the checksums describe, or 0 if unknown. */
+  readonly seenMs: number;
   /** True if the file is no longer at its path and the agent need not look for it elsewhere. */
   readonly isFinished?: boolean;
 }
@@ -29,10 +33,11 @@ export function formatFileFingerprint({
   createdMs,
   headChecksum,
   lastCopyCreatedMs,
+  seenMs,
   isFinished,
 }: FileFingerprint): string {
   const prefix = `${identity}:${tailChecksum.toString(16)}:${createdMs}:${headChecksum.toString(16)}`;
-  return `${prefix}:${lastCopyCreatedMs}${isFinished ? ":finished" : ""}`;
+  return `${prefix}@${seenMs}:${lastCopyCreatedMs}${isFinished ? ":finished" : ""}`;
 }
 
 /**
@@ -49,6 +54,7 @@ export function parseFileFingerprint(text: string): FileFingerprint | undefined 
     headChecksum: Number.parseInt(head, 16),
     createdMs: Number(created),
     lastCopyCreatedMs: Number(lastCopyCreated),
+    seenMs: Number(head.split("@")[1] ?? 0),
     isFinished: finished !== undefined,
   };
 }
@@ -64,12 +70,16 @@ export function formatFileId({ dev, ino }: Pick<Stats, "dev" | "ino">): string {
 export function matchesFileId(
   { identity, createdMs }: Pick<FileFingerprint, "identity" | "createdMs">,
   stat: Stats,
+  path: string,
 ): boolean {
   if (createdMs > 0 && stat.birthtimeMs === createdMs) return identity.endsWith(`:${stat.ino}`);
-  // Some systems without birth times report ctime instead.
-  const isBirthTimeUnknown =
-    createdMs === 0 || stat.birthtimeMs === 0 || stat.birthtimeMs === stat.ctimeMs;
-  return isBirthTimeUnknown && identity === formatFileId(stat);
+  // Some systems without birth times report ctime instead. Elsewhere, the two are equal for a new
+  // file too, but not for the directory in which it was created.
+  const lacksBirthTime = (other = stat) => [0, other.ctimeMs].includes(other.birthtimeMs);
+  return (
+    identity === formatFileId(stat) &&
+    (createdMs === 0 || (lacksBirthTime() && lacksBirthTime(tryStat(dirname(path)))))
+  );
 }
 
 /** Returns undefined if the path is missing or inaccessible. */

@@ -56,6 +56,7 @@ export class TailedFile implements FileFingerprint {
   readonly identity: string;
   readonly createdMs: number;
   lastCopyCreatedMs = 0;
+  seenMs = 0;
   tailChecksum = 0;
   headChecksum = 0;
   /** The offset after the last complete line returned. */
@@ -73,7 +74,7 @@ export class TailedFile implements FileFingerprint {
   encoding = "utf-8";
   /** The file descriptor, or undefined while the file is closed. */
   #descriptor: number | undefined;
-  #mtimeMs = 0;
+  #mtimeMs: number;
   /** True if the last read reached the end of the file, and no poll has seen a change since. */
   #isCaughtUp = false;
   /** True if the offset is in the middle of an overlong line that is being returned in parts. */
@@ -87,6 +88,7 @@ export class TailedFile implements FileFingerprint {
     this.identity = formatFileId(stat);
     this.createdMs = stat.birthtimeMs;
     this.size = stat.size;
+    this.#mtimeMs = stat.mtimeMs;
   }
 
   /** Returns fewer bytes at the end of the file. Like all read methods, it throws on I/O errors. */

@@ -15,8 +15,8 @@ import { CR_ALONE, findLastLineEnd, hasCrLineEnds } from "../../../core/lib/text
 import type { ByteStream } from "../../../core/ports/log-file.ts";
 import { errorMessage, type SourceDeps } from "../sources/source.ts";
 import { splitBlock } from "./block-lines.ts";
-import type { CompressedFile } from "./rotated-files.ts";
-import { type FilePosition, toPosition } from "./saved-offsets.ts";
+import { COMPARED_BYTES, type CompressedFile } from "./rotated-files.ts";
+import { type FilePosition, isAmbiguous, toPosition } from "./saved-offsets.ts";
 import { buildDestinations, type FileTarget } from "./tailer.ts";
 import { checkTextFile } from "./text-check.ts";
 
@@ -30,6 +30,11 @@ export interface Recovery {
   readonly truncated: FilePosition | undefined;
   /** The compressed rotations to search, oldest first. */
   readonly candidates: readonly CompressedFile[];
+  /**
+   * Moves the log back to `truncated` if it was not truncated after all: it still fits that
+   * position, and begins like its copy if there is one. Returns whether it did.
+   */
+  resumeLog(copyHead: Uint8Array | undefined): boolean;
   /** Set when the recovery has finished. Newer files of the same log are not read until then. */
   hasCaughtUp: boolean;
 }
@@ -83,10 +88,11 @@ export class CompressedRotations {
     const matched = new Map<CompressedFile, FilePosition>();
     // At offset 0, the checksums would match every file, so such positions choose last.
     for (const position of recovery.positions.toSorted((a, b) => b.offset - a.offset)) {
-      const file =
-        position.offset > 0
-          ? await findFile(recovery, position, signal)
-          : findUnreadFile(recovery, position, matched);
+      let file = await findFileByTime(recovery, position, matched, signal);
+      if (signal.aborted) return;
+      const isTruncated = position === recovery.truncated;
+      if (isTruncated && (await resumeLog(recovery, file).catch(() => false))) continue;
+      if (position.offset > 0) file ??= await findFile(recovery, position, signal);
       if (signal.aborted) return;
       if (file !== undefined) matched.set(file, position);
       else
@@ -186,27 +192,44 @@ async function findFile(
   return undefined;
 }
 
-/** Returns the first rotation that was written to well after the log was created or emptied. */
-function findUnreadFile(
-  { name, candidates }: Recovery,
-  { createdMs, lastCopyCreatedMs }: FilePosition,
+/**
+ * Several rotations may fit a position near the start of a log. Returns the first that was written
+ * to after the position was saved, or the renamed log itself if it has not grown since.
+ */
+async function findFileByTime(
+  { candidates, truncated }: Recovery,
+  position: FilePosition,
   matched: ReadonlyMap<CompressedFile, unknown>,
-): CompressedFile | undefined {
-  if (createdMs === 0) return undefined;
-  const earliestMs = Math.max(createdMs, lastCopyCreatedMs) + REOPEN_MS;
-  return candidates.find(
-    (file) =>
-      file.modifiedMs > earliestMs &&
-      file.path.startsWith(name) &&
-      file.isInSameSeriesAs(file) &&
-      !matched.has(file),
-  );
+  signal: AbortSignal,
+): Promise<CompressedFile | undefined> {
+  const { offset, createdMs, lastCopyCreatedMs } = position;
+  if (!isAmbiguous(position) && (offset > 0 || createdMs === 0)) return undefined;
+  const seenMs = position.seenMs || Math.max(createdMs, lastCopyCreatedMs) + REOPEN_MS;
+  const earliestMs = position === truncated ? seenMs : createdMs - MTIME_SLACK_MS;
+  for (const file of candidates) {
+    if (file.modifiedMs <= earliestMs || matched.has(file)) continue;
+    if (offset === 0 && !file.isInSameSeriesAs()) continue;
+    const options = { mustEndThere: file.modifiedMs <= seenMs };
+    if (await matchesChecksums(file.path, position, signal, options).catch(() => false))
+      return file;
+  }
+  return undefined;
+}
+
+async function resumeLog(recovery: Recovery, copy: CompressedFile | undefined): Promise<boolean> {
+  const text = copy && (await DecompressedWindow.open(copy.path));
+  try {
+    return recovery.resumeLog(await text?.peek(COMPARED_BYTES));
+  } finally {
+    text?.close();
+  }
 }
 
 async function matchesChecksums(
   path: string,
   position: FilePosition,
   signal: AbortSignal,
+  { mustEndThere = false } = {},
 ): Promise<boolean> {
   const text = await DecompressedWindow.open(path);
   try {
@@ -217,7 +240,8 @@ async function matchesChecksums(
     const checksumsAt = text.snapshotChecksums();
     return (
       text.offset === position.offset &&
-      checksumsAt(position.offset).tailChecksum === position.tailChecksum
+      checksumsAt(position.offset).tailChecksum === position.tailChecksum &&
+      !(mustEndThere && (await text.peek(1)).length > 0)
     );
   } finally {
     text.close();

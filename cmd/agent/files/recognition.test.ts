@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
-import { appendFileSync, utimesSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, utimesSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { until } from "../../../adapters/runtime/bun/testing/until.ts";
@@ -91,6 +91,102 @@ for (const { name, command, lines, path = "app.log" } of CHANGES_WHILE_STOPPED) 
       assert.equal(server.received().join(" "), `${lines} later`);
     }));
 }
+
+/** Each scheme rotates `app.log` to the name in `$to`, and leaves an empty log. */
+const ROTATIONS: Readonly<Record<string, string>> = {
+  rename: "mv app.log $to; : > app.log",
+  // The new log may get the inode of the old one.
+  "rename and gzip": "mv app.log $to; gzip $to; : > app.log",
+  "rename and delayed gzip": "gzip -q app.log-*[0-9]; mv app.log $to; : > app.log",
+  "rename and a gzip that sets a new time":
+    "mv app.log $to; : > app.log; sleep .02; gzip < $to > $to.gz; rm $to",
+  "copy-truncate": "cp app.log $to; : > app.log",
+  "copy-truncate and gzip": "cp app.log $to; : > app.log; gzip $to",
+  "copy-truncate and delayed gzip": "gzip -q app.log-*[0-9]; cp app.log $to; : > app.log",
+};
+
+for (const [scheme, command] of Object.entries(ROTATIONS))
+  for (const header of ["", "header", "long header".repeat(100)])
+    test(`${scheme} while stopped: logs that begin with the same ${header.length} bytes are read once`, () =>
+      withHarness(async ({ folder, logPath, runAgentOnce, server }) => {
+        const written: string[] = [];
+        const write = (...lines: string[]) => {
+          for (const line of lines.filter(Boolean)) {
+            appendFileSync(logPath, `${line}\n`);
+            written.push(line);
+          }
+        };
+        let count = 0;
+        const rotate = (line: string) => {
+          // The pauses give the files distinct timestamps.
+          execSync("sleep .02");
+          write(line);
+          execSync(`to=app.log-${++count}; ${command}`, { cwd: folder, stdio: "ignore" });
+          write(header);
+        };
+        const assertAllSent = async () =>
+          assert.deepEqual([await runAgentOnce(), server.received()], [[], written]);
+        write(header);
+        rotate("before the first start");
+        written.splice(0, header ? 2 : 1);
+        await assertAllSent();
+        for (const lines of [["1"], ["2", "3", "4"], [], ["5", "6"]]) {
+          for (const line of lines) rotate(line);
+          await assertAllSent();
+        }
+        write("a line of this log alone");
+        await assertAllSent();
+        for (const line of ["7", "8"]) rotate(line);
+        await assertAllSent();
+      }));
+
+for (const [name, first, command] of [
+  ["copied", "", "echo 1 >> app.log; cp app.log app.log.1"],
+  ["copied", "1\n", "cp app.log app.log.1"],
+  ["copied by gzip", "", "echo 1 >> app.log; gzip < app.log > app.log.1.gz"],
+  ["copied by gzip", "1\n", "gzip < app.log > app.log.1.gz"],
+  ["beside another archive", "1\n", "echo other | gzip > app.log.1.gz"],
+  ["compressed unchanged", "", "mv app.log app.log.1; gzip app.log.1; echo 1 > app.log"],
+  ["compressed unchanged", "1\n", "mv app.log app.log.1; gzip app.log.1"],
+  [
+    "compressed to a dated name",
+    "",
+    "echo 1 >> app.log; gzip < app.log > app-20240514.log.gz; rm app.log",
+  ],
+] as const)
+  test(`a log of ${first.length} bytes that is ${name} while the agent is stopped is sent once`, () =>
+    withHarness(async ({ folder, logPath, runAgentOnce, server }) => {
+      writeFileSync(logPath, first);
+      await runAgentOnce();
+      execSync(`sleep .02; ${command}; echo 2 >> app.log`, { cwd: folder });
+      for (let run = 0; run < 2; run++)
+        assert.deepEqual([await runAgentOnce(), server.received()], [[], ["1", "2"]]);
+    }));
+
+test("a rotation that was read and then compressed is not taken for that of the empty log", () =>
+  withHarness(async ({ folder, logPath, withAgent, runAgentOnce, expectLines }) => {
+    const run = (command: string) => execSync(`sleep .02; ${command}`, { cwd: folder });
+    writeFileSync(logPath, "1\n");
+    await withAgent(async () => {
+      await expectLines("1");
+      run("mv app.log app.log.1; : > app.log; echo 2 >> app.log.1");
+      await expectLines("1", "2");
+      // A line without a newline arrives when the agent has finished with the deleted file.
+      run("printf 3 >> app.log.1; gzip < app.log.1 > app.log.1.gz; rm app.log.1");
+      await expectLines("1", "2", "3");
+    });
+    run("echo 4 >> app.log");
+    assert.deepEqual(await runAgentOnce(), []);
+    await expectLines("1", "2", "3", "4");
+  }));
+
+test("a first line that was unfinished at the stop is read from the compressed rotation", () =>
+  withHarness(async ({ folder, logPath, withAgent, runAgentOnce, server }) => {
+    writeFileSync(logPath, "1");
+    await withAgent(() => until("it is saved", () => existsSync(`${folder}/positions.yaml`)));
+    execSync("mv app.log app.log.1; gzip app.log.1; echo 2 > app.log", { cwd: folder });
+    assert.deepEqual([await runAgentOnce(), server.received()], [[], ["1", "2"]]);
+  }));
 
 test("stopping midway through a compressed rotation neither repeats nor loses lines", () =>
   withHarness(async ({ folder, logPath, runAgentOnce, withAgent, server }) => {

@@ -12,8 +12,13 @@ import { basename, dirname, extname, join, resolve } from "node:path";
 import { formatFileId, matchesFileId, tryStat } from "../../../adapters/disk/file-identity.ts";
 import { GlobScan, matchesPattern } from "../../../adapters/disk/glob.ts";
 import { FileMoved, TailedFile } from "../../../adapters/disk/tailed-file.ts";
-import type { FilePosition, SavedOffsets } from "./saved-offsets.ts";
-import { HEAD_BYTES, isCompressedName } from "./text-check.ts";
+import {
+  type FilePosition,
+  isAmbiguous,
+  type SavedOffsets,
+  SHORT_LOG_BYTES,
+} from "./saved-offsets.ts";
+import { isCompressedName } from "./text-check.ts";
 
 interface Candidate {
   readonly file: TailedFile;
@@ -24,7 +29,7 @@ export interface CompressedFile {
   readonly path: string;
   readonly modifiedMs: number;
   /** Whether this file's name puts it in the same rotation series as a recognised file. */
-  isInSameSeriesAs(confirmedRotation: CompressedFile): boolean;
+  isInSameSeriesAs(confirmedRotation?: CompressedFile): boolean;
 }
 
 /**
@@ -92,9 +97,9 @@ export class RotatedFiles {
         return {
           path,
           modifiedMs: stat.mtimeMs,
-          isInSameSeriesAs: (confirmedRotation: CompressedFile) =>
+          isInSameSeriesAs: (confirmedRotation?: CompressedFile) =>
             !isExcluded &&
-            this.#isSameSeries(stripExtension(path), stripExtension(confirmedRotation.path)),
+            this.#isSameSeries(stripExtension(path), stripExtension(confirmedRotation?.path ?? "")),
         };
       })
       .sort((a, b) => a.modifiedMs - b.modifiedMs);
@@ -107,7 +112,7 @@ export class RotatedFiles {
   /** Adopts the renamed file for a position. Returns false if it is not found. */
   adoptRenamed(position: FilePosition): boolean {
     if (this.#isTailed(position.identity) || this.#adopted.has(position.identity)) return true;
-    const isMatch = ({ stat }: Candidate) => matchesFileId(position, stat);
+    const isMatch = ({ file, stat }: Candidate) => matchesFileId(position, stat, file.path);
     const candidate =
       this.#siblings.find(isMatch) ?? this.#listCandidates(() => true).find(isMatch);
     if (candidate === undefined || compareContent(candidate.file, position) !== "same")
@@ -121,7 +126,9 @@ export class RotatedFiles {
     const { createdMs } = position;
     // Without creation times, such files cannot be told from older rotations.
     if (createdMs === 0) return;
-    const confirmedRotation = this.#siblings.find(({ stat }) => matchesFileId(position, stat));
+    const confirmedRotation = this.#siblings.find(({ file, stat }) =>
+      matchesFileId(position, stat, file.path),
+    );
     // File timestamps are coarse, so both bounds are inclusive.
     for (const candidate of this.#siblings)
       if (
@@ -130,6 +137,25 @@ export class RotatedFiles {
         this.#mayAdopt(candidate, confirmedRotation)
       )
         this.#adopt(candidate, 0);
+  }
+
+  /** Whether a log that still fits an ambiguous position may have been copied and truncated. */
+  mayHaveCopy(log: TailedFile, position: FilePosition): boolean {
+    return this.#mayBeCompressed(position) || this.#findFirstCopy(log, position) !== undefined;
+  }
+
+  #mayBeCompressed({ seenMs }: FilePosition): boolean {
+    return this.listCompressed().some(({ modifiedMs }) => modifiedMs > seenMs);
+  }
+
+  #findFirstCopy(log: TailedFile, position: FilePosition): Candidate | undefined {
+    return this.#siblings.find(
+      (candidate) =>
+        candidate.file.createdMs > position.seenMs &&
+        (position.offset > 0 || this.#mayAdopt(candidate, undefined)) &&
+        compareContent(candidate.file, position) === "same" &&
+        !isCopyOf(candidate.file, log),
+    );
   }
 
   /**
@@ -145,11 +171,16 @@ export class RotatedFiles {
       newer.findLast(({ file }) => compareContent(file, position) === match);
     // Lines written between the copy and the truncation may have been read, but are not in the
     // copy.
-    const matchingCopy =
+    let matchingCopy =
       position.offset === 0 ? undefined : (findCopy("same") ?? findCopy("shorter"));
-    // Files created after this time count as later copies. If no copy is known, none does.
+    // Several copies may fit an ambiguous position. It belongs to the first that was made after it.
+    if (isAmbiguous(position))
+      matchingCopy = this.#mayBeCompressed(position)
+        ? undefined
+        : (this.#findFirstCopy(log, position) ?? matchingCopy);
+    // Files created after this time count as later copies. If no time is known, none does.
     const sinceMs =
-      position.lastCopyCreatedMs || matchingCopy?.file.createdMs || Number.POSITIVE_INFINITY;
+      position.lastCopyCreatedMs || matchingCopy?.file.createdMs || position.seenMs || Infinity;
     log.lastCopyCreatedMs = position.lastCopyCreatedMs;
     for (const candidate of newer) {
       const { file } = candidate;
@@ -279,8 +310,14 @@ function addsOnlyCounterOrDate(log: string, name: string): boolean {
  * truncated.
  */
 export function isCopyOf(file: TailedFile, log: TailedFile): boolean {
-  const head = tryRead(file, () => file.readBytesAt(0, HEAD_BYTES));
-  const logHead = tryRead(log, () => log.readBytesAt(0, HEAD_BYTES));
+  const head = tryRead(file, () => file.readBytesAt(0, COMPARED_BYTES));
+  return startsWith(log, head);
+}
+
+export const COMPARED_BYTES = 2 * SHORT_LOG_BYTES;
+
+export function startsWith(log: TailedFile, head: Uint8Array | undefined): boolean {
+  const logHead = tryRead(log, () => log.readBytesAt(0, COMPARED_BYTES));
   return head?.every((byte, index) => byte === logHead?.[index]) ?? false;
 }
 

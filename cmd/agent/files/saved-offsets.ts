@@ -18,6 +18,14 @@ export interface FilePosition extends FileFingerprint {
   readonly offset: number;
 }
 
+/** Other files of a log may begin with this many equal bytes, such as a header. */
+export const SHORT_LOG_BYTES = 2048;
+
+/** Whether too little was read to tell the file by its checksums, so that `seenMs` has to help. */
+export function isAmbiguous({ offset, seenMs }: FilePosition): boolean {
+  return offset < SHORT_LOG_BYTES && seenMs > 0;
+}
+
 /** Converts to the form that is saved on disk, in which `mark` holds the fingerprint. */
 export function toPosition(position: FilePosition): Position {
   return { offset: `${position.offset}`, mark: formatFileFingerprint(position) };
@@ -87,6 +95,8 @@ export class SavedOffsets {
       tailChecksum,
       createdMs,
       lastCopyCreatedMs,
+      // A running agent sees a truncation itself.
+      seenMs: 0,
       isFinished,
     };
     this.#setBounded(this.#byIdentity, identity, position);
@@ -108,7 +118,11 @@ export class SavedOffsets {
     ...candidates: (FilePosition | undefined)[]
   ): FilePosition | undefined {
     for (const position of new Set([...candidates, this.#byIdentity.get(file.identity)])) {
-      if (position === undefined || !matchesFileId(position, stat) || position.offset > stat.size)
+      if (
+        position === undefined ||
+        !matchesFileId(position, stat, file.path) ||
+        position.offset > stat.size
+      )
         continue;
       const { headChecksum, tailChecksum } = file.checksumsAt(position.offset);
       if (headChecksum !== position.headChecksum || tailChecksum !== position.tailChecksum)

@@ -23,8 +23,9 @@ import {
   isCopyOf,
   mayBeRotationOf,
   RotatedFiles,
+  startsWith,
 } from "./rotated-files.ts";
-import { type FilePosition, SavedOffsets, toPosition } from "./saved-offsets.ts";
+import { type FilePosition, isAmbiguous, SavedOffsets, toPosition } from "./saved-offsets.ts";
 import { FileTailer, type FileTarget } from "./tailer.ts";
 import { NotTextError } from "./text-check.ts";
 
@@ -126,6 +127,10 @@ export class TailerManager {
     if (isDraining) {
       this.#recordFinished(tailer);
       this.#remove(tailer);
+      // The finished file may just have been compressed, and must not seem newer than the log.
+      const log = this.active.get(tailer.name);
+      if (log) log.file.seenMs = this.#clock.nowMs();
+      log?.savePosition();
     } else {
       // The file is closed first, so that `retire` removes the tailer instead of draining it.
       tailer.file.close();
@@ -150,8 +155,7 @@ export class TailerManager {
 
   /**
    * Moves a new tailer to where reading of its file stopped, if that is known. If the position saved
-   * under its name does not fit the file, it belongs to content that was rotated away, and is
-   * returned.
+   * under its name may belong to content that was rotated away, it is returned instead.
    */
   #seekToSavedPosition(tailer: FileTailer, stat: Stats): FilePosition | undefined {
     const { file, name } = tailer;
@@ -160,7 +164,16 @@ export class TailerManager {
       this.#savedOffsets.resume(file, stat, lastPosition) ??
       this.#resumeReplacement(tailer, lastPosition);
     if (resumedPosition === undefined) this.#savedOffsets.resumeFromPromtail(name, file);
-    return resumedPosition === lastPosition ? undefined : lastPosition;
+    if (lastPosition === undefined || resumedPosition !== lastPosition) return lastPosition;
+    // A log that was empty, or had only a header, still fits its position after a truncation.
+    const mayBeTruncated =
+      isAmbiguous(lastPosition) &&
+      stat.mtimeMs > lastPosition.seenMs &&
+      matchesFileId(lastPosition, stat, name) &&
+      this.#scanRotatedFiles(tailer).mayHaveCopy(file, lastPosition);
+    if (!mayBeTruncated) return undefined;
+    file.seek(0);
+    return lastPosition;
   }
 
   /** Adopts the file that `rotatedPosition` refers to, and any that were draining at shutdown. */
@@ -172,7 +185,8 @@ export class TailerManager {
     const { file, name } = tailer;
     if (rotatedPosition === undefined && this.#savedOffsets.getRotated(name).length === 0) return;
     // The same inode with different content means that the file was truncated.
-    const truncated = rotatedPosition && matchesFileId(rotatedPosition, stat) ? file : undefined;
+    const truncated =
+      rotatedPosition && matchesFileId(rotatedPosition, stat, name) ? file : undefined;
     this.#adoptRotatedFiles(tailer, (rotated) =>
       this.#adoptEarlierFiles(rotated, name, rotatedPosition, truncated),
     );
@@ -276,6 +290,14 @@ export class TailerManager {
           positions,
           truncated,
           candidates: rotated.listCompressed(),
+          resumeLog: (copyHead: Uint8Array | undefined) => {
+            const file = log.file!;
+            if (compareContent(file, truncated!) !== "same") return false;
+            if (copyHead !== undefined && !startsWith(file, copyHead)) return false;
+            file.seek(truncated!.offset, truncated);
+            log.savePosition?.();
+            return true;
+          },
           hasCaughtUp: false,
         };
         this.#compressed.add(recovery);

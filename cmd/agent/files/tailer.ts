@@ -14,7 +14,7 @@ import type { Destination, EntryProcessor } from "../../../core/agent/processor.
 import { CR_ALONE, hasCrLineEnds, isUtf16 } from "../../../core/lib/text/encoding.ts";
 import { type Clock, toTicksMs } from "../../../core/ports/clock.ts";
 import { splitBlock } from "./block-lines.ts";
-import { IMPORT_SUFFIX } from "./saved-offsets.ts";
+import { type FilePosition, IMPORT_SUFFIX } from "./saved-offsets.ts";
 import { checkSparseFile, checkTextFile, HEAD_BYTES, NotTextError } from "./text-check.ts";
 
 /**
@@ -98,6 +98,7 @@ export class FileTailer implements Reader {
     this.targets = targets;
     this.#processor = processor;
     this.#clock = clock;
+    file.seenMs = clock.nowMs();
     this.#timeBacklog = targets[0]?.job.collector?.timeBacklog(name, wasFollowed);
     this.#importEnd = this.#timeBacklog === undefined || wasFollowed ? 0 : Infinity;
   }
@@ -113,13 +114,18 @@ export class FileTailer implements Reader {
   }
 
   get position(): Position {
-    return this.#toPosition(this.file.offset, formatFileFingerprint(this.file));
+    return this.#toPosition(this.file);
   }
 
-  #toPosition(offset: number, fingerprint: string): Position {
+  #toPosition(position: FilePosition): Position {
+    const { offset } = position;
+    const { size, mtimeMs } = this.file;
+    // A file with unread bytes counts as written since. The clock of a file server may be ahead.
+    const seenMs = offset < size ? mtimeMs - 1 : Math.max(position.seenMs, mtimeMs);
+    const suffix = offset < this.#importEnd ? IMPORT_SUFFIX : "";
     return {
       offset: String(offset),
-      mark: fingerprint + (offset < this.#importEnd ? IMPORT_SUFFIX : ""),
+      mark: formatFileFingerprint({ ...position, seenMs }) + suffix,
     };
   }
 
@@ -139,10 +145,7 @@ export class FileTailer implements Reader {
     const { isClosed } = file;
     if (file.status === "truncated") return undefined;
     try {
-      return this.#toPosition(
-        start,
-        formatFileFingerprint({ ...file, ...file.checksumsAt(start) }),
-      );
+      return this.#toPosition({ ...file, ...file.checksumsAt(start), offset: start });
     } catch {
       // The file is gone, so the line cannot be read again.
       return undefined;
@@ -163,6 +166,7 @@ export class FileTailer implements Reader {
    */
   read(includePartialLine = false): FileBlock | undefined {
     const { file } = this;
+    const nowMs = this.#clock.nowMs();
     const hasNewData = file.poll() || (includePartialLine && file.size > file.offset);
     let block = hasNewData && this.#checkText() ? file.read(includePartialLine) : undefined;
     if (block !== undefined) block = this.#processBlock(block);
@@ -172,6 +176,7 @@ export class FileTailer implements Reader {
     }
     const endsImport = this.#importEnd === Infinity && !block?.hasMore;
     if (endsImport) this.#importEnd = file.offset;
+    if (file.status === "same") file.seenMs = nowMs;
     // An empty file gets a position too, because it may be filled and rotated while the agent is
     // stopped.
     if (block !== undefined || !this.#isSaved || endsImport) this.savePosition();
