@@ -66,11 +66,13 @@ async function complete(shell: string, script: string): Promise<string[]> {
 
 test("bash completes label names and values, but none that a shell would interpret", async () => {
   await pushLines(sources.url, { app: "$(touch x)" }, [[BigInt(Date.now()) * 1_000_000n, "a"]]);
+  await pushLines(sources.url, { peer: "db:5432" }, [[BigInt(Date.now()) * 1_000_000n, "a"]]);
   for (const [words, expected] of [
     ["query ap", "app="],
     ["query app =", "shop"],
     ["tail app = s", "shop"],
     [`series "'{app=\\"s"`, '{app="shop"'],
+    ["query peer = db :", "5432"],
     ["labels ap", "app"],
     [`query ${sources.store.join(" ")} filen`, "filename="],
   ] as const) {

@@ -22,7 +22,11 @@ export async function findCandidates(
   const command = byName.get(`${name} ${next}`) ?? byName.get(name);
   // `labels` has only the flags that all commands share, which may also precede a command.
   const { options } = command ?? byName.get("labels")!;
-  const [, flag = earlier.at(-1), typed = current] = /^(-[^=]+)=(.*)$/s.exec(current) ?? [];
+  // In a group of short flags, as in `-qo raw` or `-oraw`, the first that takes a value ends the group.
+  const letters = options.map(({ short, takesValue }) => (takesValue ? short : "")).join("");
+  const group = `^-\\w*?([${letters}])`;
+  const [, flag = earlier.at(-1)?.replace(new RegExp(group), "-$1"), typed = current] =
+    /^(-[^=]+)=(.*)$/s.exec(current.replace(new RegExp(`${group}(?=[^=])`), "-$1=")) ?? [];
   const offer = (candidates: readonly { name: string; summary?: string }[], prefix = "") =>
     candidates
       .filter(({ name }) => (prefix + name).startsWith(typed))

@@ -33,6 +33,8 @@ test("bash completes commands, tools, options and their values", () =>
     );
     assertCompletes(["summary", "-o", ""], ["default", "markdown", "jsonl", "github"]);
     assertCompletes(["query", "--output", "=", "j"], ["jsonl"]);
+    assertCompletes(["query", "-qo", "j"], ["jsonl"]);
+    assertCompletes(["query", "-qoj"], ["-qojsonl"]);
     assertCompletes(["query", "--timezone", "="], ["Local", "UTC"]);
     // No flags are offered where a value is expected.
     assertCompletes(["query", "{}", "--store", ""], []);
@@ -51,6 +53,7 @@ test("fish completes commands, options and their values", {
       assert.deepEqual(words.map((word) => word.split("\t")[0]).sort(), expected, line);
     };
     assertCompletes("lokits query --sinc", ["--since"]);
+    assertCompletes('lokits query --output "js', ["jsonl"]);
     assertCompletes("lokits volume", ["volume", "volume_range"]);
     assertCompletes("lokits compact verify --st", ["--store"]);
     assertCompletes("lokits query --output ", [

@@ -7,8 +7,8 @@
 const BASH = `# bash completion for lokits
 _lokits() {
   local cur="\${COMP_WORDS[COMP_CWORD]}" rest
-  # Bash splits --name=value into three words.
-  if [ "$cur" = "=" ]; then cur=""; fi
+  # Bash makes = and : words of their own, and replaces only what follows them.
+  if [[ "$cur" == [=:] ]]; then cur=""; fi
   COMPREPLY=()
   while IFS= read -r rest; do COMPREPLY+=("\${cur#[\\'\\"]}\${rest%%$'\\t'*}")
   done < <("\${COMP_WORDS[0]/#\\~/$HOME}" completion words "\${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null)
@@ -22,7 +22,7 @@ const ZSH = `#compdef lokits
 _lokits() {
   local -a lines=(\${(f)"$(\${~words[1]} completion words "\${(@)words[2,CURRENT-1]}" "$PREFIX" 2>/dev/null)"})
   if (( ! $#lines )); then
-    compset -P '--*='
+    compset -P 1 '-*='
     _files
     return
   fi
@@ -37,7 +37,7 @@ _lokits "$@"
 const FISH = `# fish completion for lokits
 function __lokits_find_words
   set -l words (commandline -opc)
-  set -l token (commandline -ct | string trim -l -c \\')
+  set -l token (commandline -ct | string replace -r '^[\\x22\\x27]' '')
   set -l program (string replace -r '^~' $HOME -- $words[1])
   set -g __lokits_words "$token"($program completion words $words[2..-1] "$token" 2>/dev/null)
   set -q __lokits_words[1]
