@@ -1,8 +1,8 @@
 /**
  * File fingerprints, which let the agent recognise a log file after it was renamed or copied. A
  * fingerprint is saved with the read offset, in the format
- * `device:inode:tailChecksum:createdMs:headChecksum@seenMs:lastCopyCreatedMs[:finished]`. Release
- * 0.6.0 ignores `@seenMs` in that place.
+ * `device:inode:tailChecksum:createdMs:headChecksum@seenMs:lastCopyCreatedMs[:finished]`. A saved
+ * fingerprint may lack `@seenMs`.
  */
 import { type Stats, statSync } from "node:fs";
 import { dirname } from "node:path";
