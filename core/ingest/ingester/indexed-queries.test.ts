@@ -70,7 +70,13 @@ class Testbed {
     logger: NOOP_LOGGER,
     meter: NOOP_METER,
     schema: SIM_SCHEMA,
-    limits: { forTenant: () => ({ ...DEFAULT_LIMITS, allowStructuredMetadata: true }) },
+    limits: {
+      forTenant: () => ({
+        ...DEFAULT_LIMITS,
+        allowStructuredMetadata: true,
+        maxGlobalStreamsPerUser: 0,
+      }),
+    },
     settings: {
       ...DEFAULT_INGESTER,
       chunkEncoding: "snappy",
@@ -278,4 +284,14 @@ test("a window with many matches is read only up to the limit, and further after
     testbed.view = VIEWS[1]!;
     await compare();
   }
+});
+
+test("a count over very many streams waits for the index of more than the newest parts", async () => {
+  const testbed = new Testbed();
+  for (let part = 0; part < 3; part++) {
+    await testbed.push(times(3400, (n) => createEntry(3400 * part + n, EPOCH + SECOND, IDS[0]!)));
+    await testbed.writeParts();
+  }
+  const { indexedLines } = await testbed.compare(COUNT_QUERY, EPOCH, EPOCH + 5n * SECOND);
+  assert.equal(indexedLines, 3 * 3400);
 });

@@ -308,8 +308,8 @@ export class Ingester implements Pusher {
       const sealed = isSealDue ? this.seal() : this.#sealing;
       // The index is built while the checkpoint waits for the disk.
       const indexed = sealed
-        ? Promise.race([sealed, lines.whenSealed()]).then(() => indexer.catchUp())
-        : indexer.catchUp();
+        ? Promise.race([sealed, lines.whenSealed()]).then(() => indexer.catchUp(streams.length))
+        : indexer.catchUp(streams.length);
       if (indexed !== undefined && usesColumns && streams.length >= MANY_STREAMS)
         await waitAtMost({ clock, ms: MAX_INDEX_WAIT_MS }, indexed);
     }

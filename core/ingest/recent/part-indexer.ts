@@ -41,7 +41,9 @@ const UNQUERIED_DELAY_MS = 5000;
 const BACKOFF_MS = 30_000;
 /** Without queries, a part is not indexed if open chunks have less than this fraction of its rows. */
 const MIN_OPEN_FRACTION = 1 / 4;
+/** A query waits for this many parts, and for one more for so many streams, which are slow as text. */
 const NEWEST_PARTS = 2;
+const STREAMS_PER_AWAITED_PART = 10_000;
 /** Looking for indexes to extend visits every chunk, so it pauses this long for each. */
 const EXTENSION_PAUSE_MS_PER_CHUNK = 0.05;
 const LACKED_KEY_BYTES = 32;
@@ -72,6 +74,8 @@ export class PartIndexer {
   #isStopped = false;
   #updating: Promise<void> | undefined;
   #caughtUp: ReturnType<typeof Promise.withResolvers<void>> | undefined;
+  /** The number of newest parts that the latest query waits for. */
+  #awaitedParts = NEWEST_PARTS;
 
   constructor(lines: RecentLines, deps: PartIndexerDeps) {
     const { memory, cache = new MemoryCache() } = deps;
@@ -117,8 +121,9 @@ export class PartIndexer {
   }
 
   /** Like `update`, but resolves as soon as the newest parts are indexed, unless they are already. */
-  catchUp(): Promise<void> | undefined {
-    if (this.#lines.parts.slice(-NEWEST_PARTS).every(({ index }) => index)) {
+  catchUp(streams: number): Promise<void> | undefined {
+    this.#awaitedParts = NEWEST_PARTS + Math.floor(streams / STREAMS_PER_AWAITED_PART);
+    if (this.#lines.parts.slice(-this.#awaitedParts).every(({ index }) => index)) {
       void this.update();
       return undefined;
     }
@@ -149,7 +154,7 @@ export class PartIndexer {
   async #update(): Promise<void> {
     const { clock, logger } = this.#deps;
     for (let part = this.#findDue(); part !== undefined; part = this.#findDue()) {
-      if (part.isExtended || !this.#lines.parts.slice(-NEWEST_PARTS).includes(part)) {
+      if (part.isExtended || !this.#lines.parts.slice(-this.#awaitedParts).includes(part)) {
         this.#caughtUp?.resolve();
         this.#caughtUp = undefined;
       }
