@@ -462,19 +462,20 @@ async function completeDeletes(
       );
     swept.push(...run.filter((request) => !waiting.includes(request)));
   }
-  if (swept.length === 0) return;
   const toRange = ({ tenant, startMs, endMs }: RewrittenRequest) => ({
     tenant,
     fromMs: startMs,
     throughMs: endMs,
   });
+  const omitHeldBack = async (from: RewrittenRequest[], failures: readonly TableFailure[]) => {
+    const left = from.filter((request) => !failures.some((at) => affects(at, toRange(request))));
+    return left.length === 0 ? left : withoutPendingRepetitions(left, await requests.list());
+  };
+  const ready = await omitHeldBack(swept, await findTablesHoldingBack(swept.map(toRange), options));
+  if (ready.length === 0) return;
   // The purge of the delete run misses a segment that the store did not list yet.
-  const purge = await purgeSegments(options, new Set(swept.map(({ tenant }) => tenant)));
-  const unread = await findTablesHoldingBack(swept.map(toRange), options);
-  const failures = [...purge.failures, ...unread];
-  const complete = swept.filter((request) => !failures.some((at) => affects(at, toRange(request))));
-  if (complete.length === 0) return;
-  for (const request of withoutPendingRepetitions(complete, await requests.list())) {
+  const purge = await purgeSegments(options, new Set(ready.map(({ tenant }) => tenant)));
+  for (const request of await omitHeldBack(ready, purge.failures)) {
     const receipt = { ...request.receipt, processedMs: options.clock.nowMs() };
     await requests.process(request.tenant, request.id, request.part, receipt);
     reportProcessed({ request, receipt }, options);
