@@ -11,6 +11,8 @@ export interface Pusher {
    * their buffers at once.
    */
   readonly returnsRows?: true;
+  /** Call it before a push of this size is decoded. It returns a promise if the push should wait. */
+  readonly gather?: ((bytes: number) => Promise<void> | undefined) | undefined;
   /**
    * Stores the rows durably. Throws BadRequest or LimitExceeded, with Loki's status and message, if
    * entries were rejected; the others are still stored. Throws Unavailable if the push should be

@@ -156,6 +156,7 @@ export class Distributor {
 
   /** Processes a small push at once, and a large one after its tenant's earlier large pushes. */
   async #processInOrder(push: Push): Promise<ProcessedPush> {
+    await this.#options.pusher.gather?.(push.body.bytes.length);
     const pacer = new Pacer(this.#options.clock, undefined, "ingest");
     // A large body queues while compressed, so it keeps its position and holds less memory.
     const smallBody = await this.#decompressIfSmall(push);

@@ -226,6 +226,9 @@ export class Ingester implements Pusher {
     this.#rejectReason = undefined;
   }
 
+  readonly gather = (bytes: number): Promise<void> | undefined =>
+    this.#durability?.wal.gather(bytes);
+
   async push(tenant: Tenant, streams: readonly PushStream[]): Promise<void> {
     if (this.isDiskFull) throw this.#recordDiskRejection();
     this.backlog.admitPush();

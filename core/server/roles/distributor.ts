@@ -8,6 +8,7 @@ import { RateStore } from "../../ingest/distributor/rate-store.ts";
 import { remoteRates } from "../../ingest/distributor/rates-client.ts";
 import { RingPusher } from "../../ingest/distributor/ring-pusher.ts";
 import type { Ingester } from "../../ingest/ingester/ingester.ts";
+import { countLineBytes } from "../../model/row-range.ts";
 import type { Pusher } from "../../ports/pusher.ts";
 import type { StreamRateSource } from "../../ports/stream-rates.ts";
 import { teePatterns } from "../grpc/patterns/tee.ts";
@@ -79,6 +80,13 @@ function openForwarding(context: RoleContext, ports: DistributorPorts): Forwardi
   const lifecycler = ingester && rings.lifecycler("ingester");
   const timeoutMs = config.ms("ingester_client.remote_timeout");
   const getRemotePusher = createRemotePushers(clock, timeoutMs);
+  // The other replicas gather pushes themselves, so only the local copy waits here.
+  const localReplica: Pusher | undefined = localPusher && {
+    async push(tenant, streams) {
+      await localPusher.gather?.(streams.reduce((sum, stream) => sum + countLineBytes(stream), 0));
+      await localPusher.push(tenant, streams);
+    },
+  };
   const ringPusher = new RingPusher({
     ring,
     remainingRing: ring.withoutLeaving(),
@@ -87,8 +95,8 @@ function openForwarding(context: RoleContext, ports: DistributorPorts): Forwardi
     memory: context.memory.holder("pushes"),
     retryMs: timeoutMs,
     getPusher: ({ id, address }) =>
-      localPusher !== undefined && id === lifecycler?.id
-        ? localPusher
+      localReplica !== undefined && id === lifecycler?.id
+        ? localReplica
         : getRemotePusher(peers.getPeer(address, id), address),
   });
   // Connects in advance so that the first push does not wait.
@@ -102,6 +110,7 @@ function openForwarding(context: RoleContext, ports: DistributorPorts): Forwardi
   const ratesTimeoutMs = config.ms("distributor.rate_store.ingester_request_timeout");
   const distributorRing = rings.ring("distributor");
   const pusher: Pusher = {
+    gather: (bytes) => (rings.history?.isStandalone ? localPusher?.gather?.(bytes) : undefined),
     // A standalone ingester cannot reach a quorum, so it stores a single replica locally.
     push: (tenant, streams) =>
       standalonePusher !== undefined && rings.history?.isStandalone

@@ -17,6 +17,7 @@ export function withAppendCounters(pusher: Pusher, meter: Meter): Pusher {
   meter.count("loki_distributor_ingester_append_failures_total", 0, labels);
   return {
     ...(pusher.returnsRows && { returnsRows: true }),
+    gather: pusher.gather,
     async push(tenant, streams) {
       meter.count("loki_distributor_ingester_appends_total", 1, labels);
       try {
@@ -36,6 +37,7 @@ export function withAppendCounters(pusher: Pusher, meter: Meter): Pusher {
 export function withPushDurations(pusher: Pusher, meter: Meter, clock: Clock): Pusher {
   return {
     ...(pusher.returnsRows && { returnsRows: true }),
+    gather: pusher.gather,
     async push(tenant, streams) {
       const startMs = clock.ticksMs();
       let status = 200;

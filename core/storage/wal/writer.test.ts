@@ -376,6 +376,7 @@ async function countSyncs(
   const wal = await WalWriter.open(disk, { sync: "commit", clock });
   const push = async () => {
     const startMs = clock.ticksMs();
+    await wal.gather(100);
     await wal.log(new Uint8Array(100));
     counts.pushes++;
     counts.slowestMs = Math.max(counts.slowestMs, clock.ticksMs() - startMs);

@@ -22,6 +22,7 @@ import {
   SEGMENT_SIZE,
   segmentName,
 } from "./layout.ts";
+import { PushGatherer } from "./push-gatherer.ts";
 
 export interface WalOptions extends SegmentOptions {
   /**
@@ -51,6 +52,7 @@ export class WalWriter {
   readonly #logger: Logger;
   readonly #segments: SegmentWriter;
   readonly #commitDelay: CommitDelay | undefined;
+  readonly #gatherer: PushGatherer | undefined;
   #pending: PendingWrite[] = [];
   /** The tail of the job queue, which serializes access to the segment. */
   #jobs: Promise<void> = Promise.resolve();
@@ -86,8 +88,15 @@ export class WalWriter {
     this.#options = options;
     this.#logger = options.logger ?? NOOP_LOGGER;
     const syncsEveryWrite = options.sync === "commit";
-    if (syncsEveryWrite) this.#commitDelay = new CommitDelay(options.clock);
     this.#segments = new SegmentWriter(disk, { ...options, syncsEveryWrite }, nextIndex);
+    if (!syncsEveryWrite) return;
+    const delay = (this.#commitDelay = new CommitDelay(options.clock));
+    this.#gatherer = new PushGatherer(options.clock, (pushes) => (delay.gatheredPushes = pushes));
+  }
+
+  /** Returns a promise if a push of this size should wait for others before it is decoded. */
+  gather(bytes: number): Promise<void> | undefined {
+    return this.#gatherer?.gather(bytes);
   }
 
   /**

@@ -42,6 +42,7 @@ export function servePusher(
           if (memory.usedBytes === 0) reservation.forceReserve(reservedBytes);
           else reservation.reserve(reservedBytes);
           const tenant = getPushTenant(call);
+          await pusher.gather?.(bytes.length);
           const streams = decode(bytes).map((raw) => {
             const { labels, labelText } = resolveLabels(tenant, raw.labelText);
             return new BatchStream(raw, labels, labelText);

@@ -53,6 +53,7 @@ export function teePatterns(pusher: Pusher, { ring, peers, meter, timeoutMs }: T
     }
   };
   return {
+    gather: pusher.gather,
     async push(tenant, streams) {
       await pusher.push(tenant, streams);
       const members = ring.healthy("write");
