@@ -117,10 +117,10 @@ export class NodeAgents {
    * Returns the next node's batch, which is empty if it had no lines. A new length applies from the
    * first node on.
    */
-  nextBatch(seconds: number): { node: number; bodies: PushBody[] } {
+  nextBatch(seconds: number, encode = encodePushes): { node: number; bodies: PushBody[] } {
     const node = this.#nextNode;
     if (node === 0) this.#batchSeconds = seconds;
-    const bodies = [...encodePushes(this.#generateEntries(node, this.elapsedSeconds))];
+    const bodies = [...encode(this.#generateEntries(node, this.elapsedSeconds))];
     this.#nextNode = (node + 1) % NODES;
     if (this.#nextNode === 0) this.elapsedSeconds += this.#batchSeconds;
     return { node, bodies };
