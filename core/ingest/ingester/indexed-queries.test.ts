@@ -85,29 +85,29 @@ class Testbed {
     },
   } as const;
   readonly #plain = new Ingester(this.#deps);
-  readonly #indexing = new Ingester({
+  readonly indexing = new Ingester({
     ...this.#deps,
     indexMemory: new MemoryBudget().holder("live_segments"),
   });
   readonly disk = new SimDisk();
 
   constructor() {
-    this.#indexing.parts.disk = this.disk;
+    this.indexing.parts.disk = this.disk;
   }
 
   async writeParts(): Promise<void> {
-    await this.#indexing.seal();
-    await this.#indexing.parts.writeParts();
+    await this.indexing.seal();
+    await this.indexing.parts.writeParts();
   }
 
   async push(entries: ReturnType<typeof createEntry>[]): Promise<void> {
-    for (const ingester of [this.#plain, this.#indexing]) await push(ingester, entries, {});
+    for (const ingester of [this.#plain, this.indexing]) await push(ingester, entries, {});
   }
 
   async index(): Promise<void> {
-    await this.#indexing.seal();
-    this.#indexing.indexer!.noteQuery(SINGLE_TENANT);
-    await this.#indexing.indexer!.update();
+    await this.indexing.seal();
+    this.indexing.indexer!.noteQuery(SINGLE_TENANT);
+    await this.indexing.indexer!.update();
   }
 
   /** Asserts equal results, and returns the statistics of the ingester that indexes. */
@@ -118,7 +118,7 @@ class Testbed {
       new Querier({ ...this.#deps, ...caching, sources: this.view(new IngesterSource(ingester)) })
         .prepare([SINGLE_TENANT], request)
         .run(new AbortController().signal);
-    const actual = await run(this.#indexing, this.caching);
+    const actual = await run(this.indexing, this.caching);
     assert.deepEqual(actual.result, (await run(this.#plain)).result, query);
     return actual.stats.scan;
   }
@@ -294,4 +294,19 @@ test("a count over very many streams waits for the index of more than the newest
   }
   const { indexedLines } = await testbed.compare(COUNT_QUERY, EPOCH, EPOCH + 5n * SECOND);
   assert.equal(indexedLines, 3 * 3400);
+});
+
+test("a small query does not end the wait of a large one for the indexes", async () => {
+  const testbed = new Testbed();
+  for (let part = 0; part < 4; part++) {
+    await testbed.push([createEntry(part, EPOCH + SECOND, IDS[0]!)]);
+    await testbed.writeParts();
+  }
+  const { indexer, lines } = testbed.indexing;
+  indexer!.noteQuery(SINGLE_TENANT);
+  const countAfter = async (streams: number) => {
+    await indexer!.catchUp(streams);
+    return lines.parts.filter(({ index }) => index).length;
+  };
+  assert.deepEqual(await Promise.all([countAfter(20_000), countAfter(1)]), [4, 2]);
 });

@@ -73,9 +73,8 @@ export class PartIndexer {
   #builds = 0;
   #isStopped = false;
   #updating: Promise<void> | undefined;
-  #caughtUp: ReturnType<typeof Promise.withResolvers<void>> | undefined;
-  /** The number of newest parts that the latest query waits for. */
-  #awaitedParts = NEWEST_PARTS;
+  /** The queries that wait, by the number of newest parts that they wait for. */
+  readonly #waiting = new Map<number, ReturnType<typeof Promise.withResolvers<void>>>();
 
   constructor(lines: RecentLines, deps: PartIndexerDeps) {
     const { memory, cache = new MemoryCache() } = deps;
@@ -122,12 +121,12 @@ export class PartIndexer {
 
   /** Like `update`, but resolves as soon as the newest parts are indexed, unless they are already. */
   catchUp(streams: number): Promise<void> | undefined {
-    this.#awaitedParts = NEWEST_PARTS + Math.floor(streams / STREAMS_PER_AWAITED_PART);
-    if (this.#lines.parts.slice(-this.#awaitedParts).every(({ index }) => index)) {
+    const count = NEWEST_PARTS + Math.floor(streams / STREAMS_PER_AWAITED_PART);
+    if (this.#lines.parts.slice(-count).every(({ index }) => index)) {
       void this.update();
       return undefined;
     }
-    const { promise } = (this.#caughtUp ??= Promise.withResolvers<void>());
+    const { promise } = this.#waiting.getOrInsertComputed(count, () => Promise.withResolvers());
     return Promise.race([this.update(), promise]);
   }
 
@@ -154,9 +153,10 @@ export class PartIndexer {
   async #update(): Promise<void> {
     const { clock, logger } = this.#deps;
     for (let part = this.#findDue(); part !== undefined; part = this.#findDue()) {
-      if (part.isExtended || !this.#lines.parts.slice(-this.#awaitedParts).includes(part)) {
-        this.#caughtUp?.resolve();
-        this.#caughtUp = undefined;
+      for (const [count, { resolve }] of this.#waiting) {
+        if (!part.isExtended && this.#lines.parts.slice(-count).includes(part)) continue;
+        this.#waiting.delete(count);
+        resolve();
       }
       try {
         if (!this.#isQueried(part) && (await this.#isAboutToBeStored(part))) {
