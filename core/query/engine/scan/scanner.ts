@@ -46,12 +46,7 @@ import { mayExtract } from "./extracted-scan.ts";
 import { createIdFilter } from "./id-filter.ts";
 import { IndexScan, locateChunks } from "./index-scan.ts";
 import type { Scanner } from "./query-context.ts";
-import {
-  planTimeWindows,
-  readTimeWindows,
-  shortenWindow,
-  type TimeWindow,
-} from "./time-windows.ts";
+import { planTimeWindows, readTimeWindows, type SearchWindow, toBounds } from "./time-windows.ts";
 
 export type LineSource = Pick<LogSource, "streams">;
 
@@ -112,10 +107,10 @@ export class SourceScanner implements Scanner {
         const windows = selectSpans ? undefined : planTimeWindows(spans, request);
         if (windows !== undefined) {
           const index = new IndexScan([consumer!], [], context);
-          return yield* readTimeWindows(spans, windows, (inputs, window) =>
+          return yield* readTimeWindows(spans, windows, index, (inputs, window, search) =>
             readInOrder(inputs, window, context, {
               fetch,
-              narrow: narrowByIndex(index, window, context),
+              narrow: narrowByIndex(index, window, context, search),
             }),
           );
         }
@@ -145,18 +140,20 @@ export class SourceScanner implements Scanner {
       const listed = await findSpans({ ...order, ...hints });
       const spans = starts?.begin(listed) ? skipEarlierRows(listed, starts, request) : listed;
       const windows = planTimeWindows(spans, request);
-      const read = (inputs: SourceSpan[], window: ScanRequest | TimeWindow) => {
+      const read = (inputs: SourceSpan[], window: ScanRequest, search?: SearchWindow) => {
         const { from, through } = window;
         const batcher =
           workers &&
           new FilterTaskBatcher({ log, literals, from, through }, workers, taskBytes, context);
         return readInOrder(inputs, window, context, {
           fetch,
-          narrow: narrowByIndex(index, window, context),
+          narrow: narrowByIndex(index, window, context, search),
           wrap: batcher && ((narrowed) => batcher.wrapSpans(narrowed)),
         });
       };
-      yield* windows === undefined ? read(spans, request) : readTimeWindows(spans, windows, read);
+      yield* windows === undefined
+        ? read(spans, request)
+        : readTimeWindows(spans, windows, index, read);
     } finally {
       cancel();
     }
@@ -336,12 +333,10 @@ function createCancellableContext(parentContext: ScanContext) {
 /** Returns a callback that uses the index to cut spans down to the rows that may match. */
 function narrowByIndex(
   index: IndexScan,
-  window: ScanRequest | TimeWindow,
+  window: ScanRequest,
   context: ScanContext,
+  search: SearchWindow = (targets) => index.run(targets, toBounds(window)),
 ): NarrowSpans {
-  const timeWindow = "mayShorten" in window ? window : undefined;
-  if (timeWindow !== undefined) index.clipByTime();
-  const getRange = () => ({ low: window.from, high: window.through - 1n });
   return async (wave) => {
     const { from, through } = window;
     // The others are not read, since the window has been shortened.
@@ -352,14 +347,6 @@ function narrowByIndex(
         target.extent = { span: span!, age, low: neededFrom, high: through - 1n };
     }
     if (index.bypassReason === undefined) await locateChunks(targets, context);
-    if (!timeWindow?.mayShorten) return await index.run(targets, getRange());
-    timeWindow.mayShorten = false;
-    await index.run(targets, getRange(), (matchTimesMs) => {
-      shortenWindow(timeWindow, matchTimesMs);
-      // The ordered scan would guess from these counts that it needs only some of the spans.
-      if (window.from > from || window.through < through)
-        for (const target of targets) target.selectedRows = 0;
-      return getRange();
-    });
+    await search(targets);
   };
 }

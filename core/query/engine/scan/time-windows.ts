@@ -10,9 +10,16 @@ import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { msToNs, startOfMs } from "../../../model/time.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { sliceRows } from "../../../storage/chunk/replicas.ts";
-import { estimateBytesWithin, overlapsWindow, type SourceSpan } from "../spans/scan-order.ts";
+import {
+  estimateBytesWithin,
+  overlapsWindow,
+  type ScanBounds,
+  type ScanTarget,
+  type SourceSpan,
+} from "../spans/scan-order.ts";
 import type { ScannedBlock, ScanRequest } from "../spans/scan-request.ts";
 import { searchesForId } from "./id-filter.ts";
+import type { IndexScan } from "./index-scan.ts";
 
 /** Each window visits every span, so there are few, and each is many times as long as the last. */
 const GROWTH = 8;
@@ -23,15 +30,39 @@ const LINES_PER_MATCH = 32;
 /** A shortened window has this many times the limit, since some matches may turn out to be duplicates. */
 const MATCHES_PER_WANTED_LINE = 9 / 8;
 
-export interface TimeWindow extends ScanRequest {
+/** Searches the index for the rows that the targets have in a window. */
+export type SearchWindow = (targets: readonly ScanTarget[]) => Promise<void>;
+
+interface TimeWindow extends ScanRequest {
   from: bigint;
   through: bigint;
   /** Set until the first of its rows is read. The rest of a shortened window is read whole. */
   mayShorten: boolean;
 }
 
+export function toBounds({ from, through }: ScanRequest): ScanBounds {
+  return { low: from, high: through - 1n };
+}
+
+async function searchAndShorten(
+  index: IndexScan,
+  window: TimeWindow,
+  targets: readonly ScanTarget[],
+): Promise<void> {
+  if (!window.mayShorten) return await index.run(targets, toBounds(window));
+  window.mayShorten = false;
+  const { from, through } = window;
+  await index.run(targets, toBounds(window), (matchTimesMs) => {
+    shortenWindow(window, matchTimesMs);
+    // The ordered scan would guess from these counts that it needs only some of the spans.
+    if (window.from > from || window.through < through)
+      for (const target of targets) target.selectedRows = 0;
+    return toBounds(window);
+  });
+}
+
 /** Ends a window after enough of these matches. `readTimeWindows` goes on with its rest if need be. */
-export function shortenWindow(window: TimeWindow, matchTimesMs: readonly number[]): void {
+function shortenWindow(window: TimeWindow, matchTimesMs: readonly number[]): void {
   const count = Math.ceil(MATCHES_PER_WANTED_LINE * window.limit!);
   if (matchTimesMs.length <= count) return;
   const sorted = Float64Array.from(matchTimesMs).sort();
@@ -90,8 +121,14 @@ function measureLines(spans: readonly SourceSpan[], request: ScanRequest) {
 export async function* readTimeWindows(
   spans: readonly SourceSpan[],
   windows: readonly ScanRequest[],
-  read: (spans: SourceSpan[], window: TimeWindow) => AsyncIterable<ScannedBlock>,
+  index: IndexScan,
+  read: (
+    spans: SourceSpan[],
+    window: ScanRequest,
+    search: SearchWindow,
+  ) => AsyncIterable<ScannedBlock>,
 ): AsyncGenerator<ScannedBlock> {
+  index.clipByTime();
   const queue = windows.map((window): TimeWindow => ({ ...window, mayShorten: true }));
   for (let window = queue.shift(); window !== undefined; window = queue.shift()) {
     const { from, through } = window;
@@ -111,7 +148,8 @@ export async function* readTimeWindows(
         chunk,
         neededFrom,
       }));
-    for await (const { stream, block, watermark } of read(inputs, window)) {
+    const search = searchAndShorten.bind(undefined, index, window);
+    for await (const { stream, block, watermark } of read(inputs, window, search)) {
       const { first, end } = rowsWithin(block, window.from, window.through);
       if (first === end) continue;
       // Blocks are ordered by their start before they were clipped.
