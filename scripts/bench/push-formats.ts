@@ -9,11 +9,10 @@ import { parseArgs } from "node:util";
 import { ProtoWriter } from "../../core/lib/bytes/proto.ts";
 import { parseLabels } from "../../core/lib/labels/parse-labels.ts";
 import { measureCpuMs } from "../harness/processes.ts";
-import { NODES, NodeAgents } from "./fleet/node-agents.ts";
-import { createProductionPlan } from "./fleet/production.ts";
+import { NODES, NodeAgents, sampleServices } from "./fleet/node-agents.ts";
 import { encodePushes, type PushBody } from "./fleet/pushes.ts";
 import { Lokits } from "./fleet/subjects.ts";
-import type { Entry } from "./fleet/workload.ts";
+import { type Entry, Workload } from "./fleet/workload.ts";
 import { post } from "./load.ts";
 
 interface Format {
@@ -53,6 +52,7 @@ const FIELD = {
   traceId: 9,
   spanId: 10,
 };
+const SAMPLE_LINES = 120_000;
 const WARM_UP_SECONDS = 30;
 
 const { values: flags } = parseArgs({
@@ -62,7 +62,8 @@ const { values: flags } = parseArgs({
     formats: { type: "string", default: Object.keys(FORMATS).join() },
   },
 });
-const { samples, seed } = createProductionPlan({ seed: 1, only: /./ });
+const seed = 1;
+const samples = sampleServices(new Workload({ seed, lines: SAMPLE_LINES, days: 1 }));
 const lokits = await Lokits.open();
 let firstMs: number | undefined;
 for (const name of flags.formats.split(",")) {
