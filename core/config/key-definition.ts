@@ -75,14 +75,26 @@ export function setting(key: string, type: KeyType, options: SettingOptions): Ke
   return [key, type, defaultValue, flag, metadata];
 }
 
+/** Adds metadata to every key of a block. What a key declares itself takes precedence. */
+export function markAll(
+  shared: KeyMetadata,
+  definitions: readonly KeyDefinition[],
+): readonly KeyDefinition[] {
+  return definitions.map(([key, type, defaultValue, flag, metadata]) => [
+    key,
+    type,
+    defaultValue,
+    flag,
+    { ...shared, ...metadata },
+  ]);
+}
+
 /** Marks every key of a reusable block as ignored. A key that already has a reason keeps it. */
 export function ignoreAll(
   reason: string,
   definitions: readonly KeyDefinition[],
 ): readonly KeyDefinition[] {
-  return definitions.map(([key, type, defaultValue, flag, metadata]) =>
-    setting(key, type, { default: defaultValue, flag, ignored: reason, ...metadata }),
-  );
+  return markAll({ ignored: reason }, definitions);
 }
 
 /** Prefixes the definitions with a block's path. */

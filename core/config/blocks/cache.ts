@@ -2,7 +2,7 @@
  * Declares the settings of a cache, in memcached or in the process. The same block configures the
  * caches of chunks, of the index and of query results.
  */
-import { type KeyDefinition, setting } from "../key-definition.ts";
+import { type KeyDefinition, markAll, setting, under } from "../key-definition.ts";
 import { tls } from "./grpc-client.ts";
 
 /**
@@ -119,15 +119,9 @@ export function cache(
       ignored: ignoredReason,
     }),
     // These are the shared TLS settings, which Loki 3 added for memcached.
-    ...tls(`${flagPrefix}memcached.`, ignoredReason).map(
-      ([key, type, defaultValue, flag, metadata]) =>
-        setting(`memcached_client.${key}`, type, {
-          default: defaultValue,
-          flag,
-          ...metadata,
-          addedInLoki3: true,
-          undocumented: true,
-        }),
+    ...markAll(
+      { addedInLoki3: true, undocumented: true },
+      under("memcached_client", tls(`${flagPrefix}memcached.`, ignoredReason)),
     ),
     setting("embedded_cache.enabled", "bool", {
       default: "false",

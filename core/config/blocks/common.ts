@@ -2,14 +2,15 @@
  * Declares the settings of the `common` block. Users set storage, paths and the ring here once, and
  * the defaults of the individual components are derived from them.
  */
+
 import { ignored, type KeyDefinition, setting, under } from "../key-definition.ts";
 import { azure } from "./azure.ts";
 import { gcs } from "./gcs.ts";
+import { congestionControl, hedging } from "./hedging.ts";
 import { ring } from "./kvstore.ts";
 import { OBJECT_STORE } from "./object-store.ts";
 import { s3 } from "./s3.ts";
 import { BOS } from "./s3-compatible.ts";
-import { NO_HEDGING } from "./shared-reasons.ts";
 
 const UNSUPPORTED_PROVIDER = "use the service's S3 API, configured as s3";
 
@@ -36,21 +37,7 @@ export const COMMON: readonly KeyDefinition[] = [
     flag: "common.storage.filesystem.rules-directory",
     description: "Directory of rule files, with one subdirectory per tenant",
   }),
-  setting("storage.hedging.at", "duration", {
-    default: "0s",
-    flag: "common.storage.hedge-requests-at",
-    ignored: NO_HEDGING,
-  }),
-  setting("storage.hedging.up_to", "int", {
-    default: "2",
-    flag: "common.storage.hedge-requests-up-to",
-    ignored: NO_HEDGING,
-  }),
-  setting("storage.hedging.max_per_second", "int", {
-    default: "5",
-    flag: "common.storage.hedge-max-per-second",
-    ignored: NO_HEDGING,
-  }),
+  ...under("storage.hedging", hedging("common.storage.")),
   ignored("storage.cos", UNSUPPORTED_PROVIDER),
   setting("persist_tokens", "bool", {
     default: "false",
@@ -81,66 +68,7 @@ export const COMMON: readonly KeyDefinition[] = [
     flag: "common.compactor-grpc-address",
     description: "gRPC address of the compactor; preferred to `compactor_address`",
   }),
-  setting("storage.congestion_control.enabled", "bool", {
-    default: "false",
-    flag: "common.storage.congestion-control.enabled",
-    ignored: NO_HEDGING,
-    addedInLoki3: true,
-  }),
-  setting("storage.congestion_control.controller.strategy", "string", {
-    default: "",
-    flag: "common.storage.congestion-control.strategy",
-    ignored: NO_HEDGING,
-    addedInLoki3: true,
-  }),
-  setting("storage.congestion_control.controller.aimd.start", "int", {
-    default: "2000",
-    flag: "common.storage.congestion-control.strategy.aimd.start",
-    ignored: NO_HEDGING,
-    addedInLoki3: true,
-  }),
-  setting("storage.congestion_control.controller.aimd.upper_bound", "int", {
-    default: "10000",
-    flag: "common.storage.congestion-control.strategy.aimd.upper-bound",
-    ignored: NO_HEDGING,
-    addedInLoki3: true,
-  }),
-  setting("storage.congestion_control.controller.aimd.backoff_factor", "float", {
-    default: "0.5",
-    flag: "common.storage.congestion-control.strategy.aimd.backoff-factor",
-    ignored: NO_HEDGING,
-    addedInLoki3: true,
-  }),
-  setting("storage.congestion_control.retry.strategy", "string", {
-    default: "",
-    flag: "common.storage.congestion-control.retry.strategy",
-    ignored: NO_HEDGING,
-    addedInLoki3: true,
-  }),
-  setting("storage.congestion_control.retry.limit", "int", {
-    default: "2",
-    flag: "common.storage.congestion-control.retry.strategy.limited.limit",
-    ignored: NO_HEDGING,
-    addedInLoki3: true,
-  }),
-  setting("storage.congestion_control.hedging.config.at", "duration", {
-    ignored: NO_HEDGING,
-    addedInLoki3: true,
-  }),
-  setting("storage.congestion_control.hedging.config.up_to", "int", {
-    ignored: NO_HEDGING,
-    addedInLoki3: true,
-  }),
-  setting("storage.congestion_control.hedging.config.max_per_second", "int", {
-    ignored: NO_HEDGING,
-    addedInLoki3: true,
-  }),
-  setting("storage.congestion_control.hedging.strategy", "string", {
-    default: "",
-    flag: "common.storage.congestion-control.hedge.strategy",
-    ignored: NO_HEDGING,
-    addedInLoki3: true,
-  }),
+  ...under("storage.congestion_control", congestionControl("common.storage.congestion-control.")),
   ...under("storage.object_store", OBJECT_STORE),
   setting("ring.num_tokens", "int", {
     default: "128",

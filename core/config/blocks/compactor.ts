@@ -2,8 +2,10 @@
  * Declares the settings of the compactor, which merges index files, applies retention and carries
  * out delete requests.
  */
-import { type KeyDefinition, setting, under } from "../key-definition.ts";
-import { ring } from "./kvstore.ts";
+
+import { type KeyDefinition, markAll, setting, under } from "../key-definition.ts";
+import { backoff } from "./grpc-client.ts";
+import { ring, undocumentedRingSizes } from "./kvstore.ts";
 import { UNUSED_BY_BACKEND_CLIENTS } from "./shared-reasons.ts";
 
 const COMPACTED_IN_PLACE =
@@ -140,20 +142,7 @@ export const COMPACTOR: readonly KeyDefinition[] = [
     ignored: "four tenants are uploaded at a time",
   }),
   ...under("compactor_ring", ring("compactor.ring.")),
-  setting("compactor_ring.num_tokens", "int", {
-    default: "1",
-    description:
-      "Ring positions per member. Applies to ingesters and rulers; other rings use a fixed number",
-    addedInLoki3: true,
-    undocumented: true,
-  }),
-  setting("compactor_ring.replication_factor", "int", {
-    default: "1",
-    description:
-      "Number of ring members responsible for each key; for ingesters, the copies of each line",
-    addedInLoki3: true,
-    undocumented: true,
-  }),
+  ...under("compactor_ring", undocumentedRingSizes("1")),
   // A deprecated field that appears in every configuration that Loki prints.
   setting("_", "bool", { default: "false", undocumented: true, ignored: "Loki ignores it too" }),
   setting("tables_to_compact", "int", {
@@ -171,24 +160,10 @@ export const COMPACTOR: readonly KeyDefinition[] = [
     ignored: "use limits_config.deletion_mode",
     removedInLoki3: true,
   }),
-  setting("retention_backoff_config.min_period", "duration", {
-    default: "100ms",
-    flag: "compactor.retention-backoff-config.backoff-min-period",
-    addedInLoki3: true,
-    ignored: "a table that fails is tried again with the next pass",
-  }),
-  setting("retention_backoff_config.max_period", "duration", {
-    default: "10s",
-    flag: "compactor.retention-backoff-config.backoff-max-period",
-    addedInLoki3: true,
-    ignored: "a table that fails is tried again with the next pass",
-  }),
-  setting("retention_backoff_config.max_retries", "int", {
-    default: "10",
-    flag: "compactor.retention-backoff-config.backoff-retries",
-    addedInLoki3: true,
-    ignored: "a table that fails is tried again with the next pass",
-  }),
+  ...markAll(
+    { addedInLoki3: true, ignored: "a table that fails is tried again with the next pass" },
+    under("retention_backoff_config", backoff("compactor.retention-backoff-config.")),
+  ),
   setting("delete_request_store_key_prefix", "string", {
     default: "index/",
     flag: "compactor.delete-request-store.key-prefix",

@@ -3,30 +3,14 @@
  */
 import { OTLP_INDEX_LABELS } from "../../model/default-limits.ts";
 import { type KeyDefinition, setting, under } from "../key-definition.ts";
-import { kvstore, undocumentedInstanceKeys } from "./kvstore.ts";
+import { basicRing } from "./kvstore.ts";
 import { UNUSED_BY_SCHEDULING } from "./shared-reasons.ts";
 
 const REJECTIONS_ALWAYS_LOGGED = "each kind of refused push is logged once a minute";
 const DIRECT_WRITES = "distributors write directly to ingesters";
 
 export const DISTRIBUTOR: readonly KeyDefinition[] = [
-  ...under("ring.kvstore", kvstore("distributor.ring.")),
-  setting("ring.heartbeat_period", "duration", {
-    default: "5s",
-    flag: "distributor.ring.heartbeat-period",
-    description: "How often this member refreshes its ring entry",
-  }),
-  setting("ring.heartbeat_timeout", "duration", {
-    default: "1m",
-    flag: "distributor.ring.heartbeat-timeout",
-    description: "Time without a heartbeat after which a member is considered unhealthy",
-  }),
-  setting("ring.instance_interface_names", "strings", {
-    default: [],
-    flag: "distributor.ring.instance-interface-names",
-    description: "Network interfaces searched for the address to advertise",
-  }),
-  ...under("ring", undocumentedInstanceKeys("distributor.ring.")),
+  ...under("ring", basicRing("distributor.ring.")),
   setting("rate_store.max_request_parallelism", "int", {
     default: "200",
     flag: "distributor.rate-store.max-request-parallelism",

@@ -1,5 +1,5 @@
 /** Declares the settings of a gRPC client, and the TLS settings that all kinds of client share. */
-import { type KeyDefinition, setting } from "../key-definition.ts";
+import { ignoreAll, type KeyDefinition, setting, under } from "../key-definition.ts";
 
 /** `ignoredReason` is reported for the keys of the block that lokits does not implement. */
 export function grpcClient(flagPrefix: string, ignoredReason: string): readonly KeyDefinition[] {
@@ -34,21 +34,7 @@ export function grpcClient(flagPrefix: string, ignoredReason: string): readonly 
       flag: `${flagPrefix}backoff-on-ratelimits`,
       ignored: ignoredReason,
     }),
-    setting("backoff_config.min_period", "duration", {
-      default: "100ms",
-      flag: `${flagPrefix}backoff-min-period`,
-      ignored: ignoredReason,
-    }),
-    setting("backoff_config.max_period", "duration", {
-      default: "10s",
-      flag: `${flagPrefix}backoff-max-period`,
-      ignored: ignoredReason,
-    }),
-    setting("backoff_config.max_retries", "int", {
-      default: "10",
-      flag: `${flagPrefix}backoff-retries`,
-      ignored: ignoredReason,
-    }),
+    ...under("backoff_config", ignoreAll(ignoredReason, backoff(flagPrefix))),
     // The default is 65,535 bytes, the initial flow control window of HTTP/2.
     setting("initial_stream_window_size", "window", {
       default: "63KiB1023B",
@@ -98,6 +84,23 @@ export function grpcClient(flagPrefix: string, ignoredReason: string): readonly 
 /** `ignoredReason` is reported for the keys of the block that lokits does not implement. */
 export function tls(flagPrefix: string, ignoredReason: string): readonly KeyDefinition[] {
   return [
+    ...tlsIdentity(flagPrefix),
+    setting("tls_cipher_suites", "string", {
+      default: "",
+      flag: `${flagPrefix}tls-cipher-suites`,
+      ignored: ignoredReason,
+    }),
+    setting("tls_min_version", "string", {
+      default: "",
+      flag: `${flagPrefix}tls-min-version`,
+      ignored: ignoredReason,
+    }),
+  ];
+}
+
+/** The TLS settings with which a client identifies itself and its peer. */
+export function tlsIdentity(flagPrefix: string): readonly KeyDefinition[] {
+  return [
     setting("tls_cert_path", "string", {
       default: "",
       flag: `${flagPrefix}tls-cert-path`,
@@ -123,15 +126,24 @@ export function tls(flagPrefix: string, ignoredReason: string): readonly KeyDefi
       flag: `${flagPrefix}tls-insecure-skip-verify`,
       description: "Accepts any certificate from the peer. Unsafe outside tests",
     }),
-    setting("tls_cipher_suites", "string", {
-      default: "",
-      flag: `${flagPrefix}tls-cipher-suites`,
-      ignored: ignoredReason,
+  ];
+}
+
+/** Loki's usual settings for retries. */
+export function backoff(
+  flagPrefix: string,
+  minPeriod = "100ms",
+  maxPeriod = "10s",
+): readonly KeyDefinition[] {
+  return [
+    setting("min_period", "duration", {
+      default: minPeriod,
+      flag: `${flagPrefix}backoff-min-period`,
     }),
-    setting("tls_min_version", "string", {
-      default: "",
-      flag: `${flagPrefix}tls-min-version`,
-      ignored: ignoredReason,
+    setting("max_period", "duration", {
+      default: maxPeriod,
+      flag: `${flagPrefix}backoff-max-period`,
     }),
+    setting("max_retries", "int", { default: "10", flag: `${flagPrefix}backoff-retries` }),
   ];
 }

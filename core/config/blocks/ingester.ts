@@ -2,7 +2,9 @@
  * Declares the settings of the ingester, which holds recent lines in memory: how it builds and
  * flushes chunks, its write-ahead log (WAL), and how it joins the ring.
  */
-import { ignored, type KeyDefinition, setting, under } from "../key-definition.ts";
+
+import { ignored, type KeyDefinition, markAll, setting, under } from "../key-definition.ts";
+import { backoff } from "./grpc-client.ts";
 import { kvstore } from "./kvstore.ts";
 import { IPV6_ALWAYS_ON } from "./shared-reasons.ts";
 
@@ -273,24 +275,10 @@ export const INGESTER: readonly KeyDefinition[] = [
     flag: "ingester.shutdown-marker-path",
     description: "Directory of the marker that `/ingester/prepare_shutdown` writes",
   }),
-  setting("flush_op_backoff.min_period", "duration", {
-    default: "10s",
-    flag: "ingester.flush-op-backoff-min-period",
-    ignored: FLUSH_RETRIED,
-    addedInLoki3: true,
-  }),
-  setting("flush_op_backoff.max_period", "duration", {
-    default: "1m",
-    flag: "ingester.flush-op-backoff-max-period",
-    ignored: FLUSH_RETRIED,
-    addedInLoki3: true,
-  }),
-  setting("flush_op_backoff.max_retries", "int", {
-    default: "10",
-    flag: "ingester.flush-op-backoff-retries",
-    ignored: FLUSH_RETRIED,
-    addedInLoki3: true,
-  }),
+  ...markAll(
+    { ignored: FLUSH_RETRIED, addedInLoki3: true },
+    under("flush_op_backoff", backoff("ingester.flush-op-", "10s", "1m")),
+  ),
   ignored("kafka_ingestion", "Kafka is not supported", { addedInLoki3: true, undocumented: true }),
   setting("wal.disk_full_threshold", "float", {
     default: "0.9",

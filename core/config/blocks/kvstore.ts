@@ -2,7 +2,7 @@
  * Declares the settings of a hash ring, through which the processes of one component find each
  * other: the key-value store that holds the ring, and this process's identity in it.
  */
-import { type KeyDefinition, setting, under } from "../key-definition.ts";
+import { type KeyDefinition, markAll, setting, under } from "../key-definition.ts";
 import { tls } from "./grpc-client.ts";
 import { IPV6_ALWAYS_ON } from "./shared-reasons.ts";
 
@@ -12,16 +12,7 @@ const SINGLE_RING_STORE = "a ring has one store, and Consul and etcd are read on
 export function ring(flagPrefix: string): readonly KeyDefinition[] {
   return [
     ...under("kvstore", kvstore(flagPrefix)),
-    setting("heartbeat_period", "duration", {
-      default: "15s",
-      flag: `${flagPrefix}heartbeat-period`,
-      description: "How often this member refreshes its ring entry",
-    }),
-    setting("heartbeat_timeout", "duration", {
-      default: "1m",
-      flag: `${flagPrefix}heartbeat-timeout`,
-      description: "Time without a heartbeat after which a member is considered unhealthy",
-    }),
+    ...heartbeat(flagPrefix, "15s"),
     setting("tokens_file_path", "string", {
       default: "",
       flag: `${flagPrefix}tokens-file-path`,
@@ -32,15 +23,63 @@ export function ring(flagPrefix: string): readonly KeyDefinition[] {
       flag: `${flagPrefix}zone-awareness-enabled`,
       description: "Places replicas in different zones",
     }),
+    ...instance(flagPrefix),
+    interfaceNames(flagPrefix),
+    setting("instance_availability_zone", "string", {
+      default: "",
+      flag: `${flagPrefix}instance-availability-zone`,
+      description: "This member's zone",
+    }),
+  ];
+}
+
+/** The ring of the distributors or the rulers, which has neither zones nor a tokens file. */
+export function basicRing(flagPrefix: string, defaultKeyPrefix?: string): readonly KeyDefinition[] {
+  return [
+    ...under("kvstore", kvstore(flagPrefix, defaultKeyPrefix)),
+    ...heartbeat(flagPrefix, "5s"),
+    interfaceNames(flagPrefix),
+    ...markAll({ undocumented: true }, instance(flagPrefix)),
+  ];
+}
+
+/** The keys that Loki 3 accepts for a ring with one token per member. */
+export function undocumentedRingSizes(replicationFactor: string): readonly KeyDefinition[] {
+  return markAll({ addedInLoki3: true, undocumented: true }, [
+    setting("num_tokens", "int", {
+      default: "1",
+      description:
+        "Ring positions per member. Applies to ingesters and rulers; other rings use a fixed number",
+    }),
+    setting("replication_factor", "int", {
+      default: replicationFactor,
+      description:
+        "Number of ring members responsible for each key; for ingesters, the copies of each line",
+    }),
+  ]);
+}
+
+function heartbeat(flagPrefix: string, period: string): readonly KeyDefinition[] {
+  return [
+    setting("heartbeat_period", "duration", {
+      default: period,
+      flag: `${flagPrefix}heartbeat-period`,
+      description: "How often this member refreshes its ring entry",
+    }),
+    setting("heartbeat_timeout", "duration", {
+      default: "1m",
+      flag: `${flagPrefix}heartbeat-timeout`,
+      description: "Time without a heartbeat after which a member is considered unhealthy",
+    }),
+  ];
+}
+
+function instance(flagPrefix: string): readonly KeyDefinition[] {
+  return [
     setting("instance_id", "string", {
       default: "",
       flag: `${flagPrefix}instance-id`,
       description: "This member's name in the ring; the host name unless set",
-    }),
-    setting("instance_interface_names", "strings", {
-      default: [],
-      flag: `${flagPrefix}instance-interface-names`,
-      description: "Network interfaces searched for the address to advertise",
     }),
     setting("instance_port", "int", {
       default: "0",
@@ -52,11 +91,6 @@ export function ring(flagPrefix: string): readonly KeyDefinition[] {
       flag: `${flagPrefix}instance-addr`,
       description:
         "Address advertised to other members; taken from the network interfaces unless set",
-    }),
-    setting("instance_availability_zone", "string", {
-      default: "",
-      flag: `${flagPrefix}instance-availability-zone`,
-      description: "This member's zone",
     }),
     setting("instance_enable_ipv6", "bool", {
       default: "false",
@@ -66,35 +100,12 @@ export function ring(flagPrefix: string): readonly KeyDefinition[] {
   ];
 }
 
-/** The instance keys of the distributor and ruler rings, which Loki does not document. */
-export function undocumentedInstanceKeys(flagPrefix: string): readonly KeyDefinition[] {
-  return [
-    setting("instance_id", "string", {
-      default: "",
-      flag: `${flagPrefix}instance-id`,
-      description: "This member's name in the ring; the host name unless set",
-      undocumented: true,
-    }),
-    setting("instance_port", "int", {
-      default: "0",
-      flag: `${flagPrefix}instance-port`,
-      description: "Port advertised to other members; 0 for the gRPC port",
-      undocumented: true,
-    }),
-    setting("instance_addr", "string", {
-      default: "",
-      flag: `${flagPrefix}instance-addr`,
-      description:
-        "Address advertised to other members; taken from the network interfaces unless set",
-      undocumented: true,
-    }),
-    setting("instance_enable_ipv6", "bool", {
-      default: "false",
-      flag: `${flagPrefix}instance-enable-ipv6`,
-      ignored: IPV6_ALWAYS_ON,
-      undocumented: true,
-    }),
-  ];
+function interfaceNames(flagPrefix: string): KeyDefinition {
+  return setting("instance_interface_names", "strings", {
+    default: [],
+    flag: `${flagPrefix}instance-interface-names`,
+    description: "Network interfaces searched for the address to advertise",
+  });
 }
 
 /**

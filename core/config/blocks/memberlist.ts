@@ -2,7 +2,9 @@
  * Declares the settings of `memberlist`, the gossip protocol by which the processes of a cluster
  * share their hash rings without Consul or etcd.
  */
+
 import { type KeyDefinition, setting } from "../key-definition.ts";
+import { tlsIdentity } from "./grpc-client.ts";
 
 const UNUSED_BY_MEMBERLIST = "memberlist does not use it";
 
@@ -151,31 +153,7 @@ export const MEMBERLIST: readonly KeyDefinition[] = [
     flag: "memberlist.tls-enabled",
     description: "Connects with TLS",
   }),
-  setting("tls_cert_path", "string", {
-    default: "",
-    flag: "memberlist.tls-cert-path",
-    description: "PEM file with the certificate presented to the peer",
-  }),
-  setting("tls_key_path", "string", {
-    default: "",
-    flag: "memberlist.tls-key-path",
-    description: "PEM file with the private key for `tls_cert_path`",
-  }),
-  setting("tls_ca_path", "string", {
-    default: "",
-    flag: "memberlist.tls-ca-path",
-    description: "PEM file with the CA certificates used to verify the peer",
-  }),
-  setting("tls_server_name", "string", {
-    default: "",
-    flag: "memberlist.tls-server-name",
-    description: "Name expected in the peer's certificate, if not its host name",
-  }),
-  setting("tls_insecure_skip_verify", "bool", {
-    default: "false",
-    flag: "memberlist.tls-insecure-skip-verify",
-    description: "Accepts any certificate from the peer. Unsafe outside tests",
-  }),
+  ...tlsIdentity("memberlist."),
   setting("tls_cipher_suites", "string", {
     default: "",
     flag: "memberlist.tls-cipher-suites",

@@ -2,7 +2,7 @@
  * The Thanos-style `object_store` block of Loki 3.x, which applies if `use_thanos_objstore` is on.
  * It occurs in both `storage_config` and `common.storage`.
  */
-import { ignored, type KeyDefinition, setting, under } from "../key-definition.ts";
+import { ignored, type KeyDefinition, markAll, setting, under } from "../key-definition.ts";
 
 const UNSUPPORTED_PROVIDER = "use the service's S3 API, configured as s3";
 const OWN_POOL = "lokits manages its S3 connection pool itself";
@@ -159,7 +159,7 @@ const BOS: readonly KeyDefinition[] = [
 
 const UNSUPPORTED_STORES = ["swift", "oci", "cos"];
 
-export const OBJECT_STORE = markAddedInLoki3([
+export const OBJECT_STORE = markAll({ addedInLoki3: true }, [
   ...under("s3", S3),
   ...under("filesystem", FILESYSTEM),
   ...under("gcs", GCS),
@@ -170,32 +170,15 @@ export const OBJECT_STORE = markAddedInLoki3([
   ...UNSUPPORTED_STORES.map((name) => ignored(name, UNSUPPORTED_PROVIDER)),
 ]);
 
-export const NAMED_OBJECT_STORES = markAddedInLoki3([
-  setting(
-    "named_stores.s3",
-    { map: S3 },
-    { description: "Additional named stores, which a schema period selects with `object_store`" },
-  ),
-  setting(
-    "named_stores.filesystem",
-    { map: FILESYSTEM },
-    { description: "Additional named stores, which a schema period selects with `object_store`" },
-  ),
-  setting(
-    "named_stores.gcs",
-    { map: GCS },
-    { description: "Additional named stores, which a schema period selects with `object_store`" },
-  ),
-  setting(
-    "named_stores.azure",
-    { map: AZURE },
-    { description: "Additional named stores, which a schema period selects with `object_store`" },
-  ),
+export const NAMED_OBJECT_STORES = markAll({ addedInLoki3: true }, [
+  namedStores("s3", S3),
+  namedStores("filesystem", FILESYSTEM),
+  namedStores("gcs", GCS),
+  namedStores("azure", AZURE),
   ...UNSUPPORTED_STORES.map((name) => ignored(`named_stores.${name}`, UNSUPPORTED_PROVIDER)),
 ]);
 
-function markAddedInLoki3(definitions: readonly KeyDefinition[]): readonly KeyDefinition[] {
-  return definitions.map(([key, type, defaultValue, flag, metadata]) => {
-    return [key, type, defaultValue, flag, { ...metadata, addedInLoki3: true }];
-  });
+export function namedStores(provider: string, keys: readonly KeyDefinition[]): KeyDefinition {
+  const description = "Additional named stores, which a schema period selects with `object_store`";
+  return setting(`named_stores.${provider}`, { map: keys }, { description });
 }

@@ -2,10 +2,18 @@
  * Declares the settings of `query_range`: how the query frontend splits queries and caches their
  * results.
  */
-import { ignoreAll, type KeyDefinition, setting, under } from "../key-definition.ts";
+import {
+  ignoreAll,
+  type KeyDefinition,
+  type KeyMetadata,
+  setting,
+  under,
+} from "../key-definition.ts";
 import { cache } from "./cache.ts";
 
 const UNUSED_BY_FRONTEND = "the query frontend does not use it";
+
+const LOKI_3: KeyMetadata = { addedInLoki3: true };
 
 export const QUERY_RANGE: readonly KeyDefinition[] = [
   setting("split_queries_by_interval", "duration", {
@@ -17,15 +25,7 @@ export const QUERY_RANGE: readonly KeyDefinition[] = [
     flag: "querier.align-querier-with-step",
     description: "Rounds a metric query's start and end to multiples of its step",
   }),
-  ...under(
-    "results_cache.cache",
-    cache("frontend.", UNUSED_BY_FRONTEND, { hasEmbeddedCache: true }),
-  ),
-  setting("results_cache.compression", "string", {
-    default: "",
-    flag: "frontend.compression",
-    ignored: UNUSED_BY_FRONTEND,
-  }),
+  ...under("results_cache", resultsCache("frontend.")),
   setting("cache_results", "bool", {
     default: "false",
     flag: "querier.cache-results",
@@ -59,15 +59,7 @@ export const QUERY_RANGE: readonly KeyDefinition[] = [
     description: "Makes the query frontend cache index statistics",
     loki3Default: "true",
   }),
-  ...under(
-    "index_stats_results_cache.cache",
-    cache("frontend.index-stats-results-cache.", UNUSED_BY_FRONTEND, { hasEmbeddedCache: true }),
-  ),
-  setting("index_stats_results_cache.compression", "string", {
-    default: "",
-    flag: "frontend.index-stats-results-cache.compression",
-    ignored: UNUSED_BY_FRONTEND,
-  }),
+  ...under("index_stats_results_cache", resultsCache("frontend.index-stats-results-cache.")),
   setting("shard_aggregations", "string", {
     default: "",
     flag: "querier.shard-aggregations",
@@ -80,16 +72,7 @@ export const QUERY_RANGE: readonly KeyDefinition[] = [
     description: "Makes the query frontend cache volumes",
     addedInLoki3: true,
   }),
-  ...under(
-    "volume_results_cache.cache",
-    cache("frontend.volume-results-cache.", UNUSED_BY_FRONTEND, { hasEmbeddedCache: true }),
-  ),
-  setting("volume_results_cache.compression", "string", {
-    default: "",
-    flag: "frontend.volume-results-cache.compression",
-    ignored: UNUSED_BY_FRONTEND,
-    addedInLoki3: true,
-  }),
+  ...under("volume_results_cache", resultsCache("frontend.volume-results-cache.", LOKI_3)),
   setting("cache_instant_metric_results", "bool", {
     default: "false",
     flag: "querier.cache-instant-metric-results",
@@ -121,30 +104,24 @@ export const QUERY_RANGE: readonly KeyDefinition[] = [
     description: "Makes the query frontend cache series lists",
     addedInLoki3: true,
   }),
-  ...under(
-    "series_results_cache.cache",
-    cache("frontend.series-results-cache.", UNUSED_BY_FRONTEND, { hasEmbeddedCache: true }),
-  ),
-  setting("series_results_cache.compression", "string", {
-    default: "",
-    flag: "frontend.series-results-cache.compression",
-    ignored: UNUSED_BY_FRONTEND,
-    addedInLoki3: true,
-  }),
+  ...under("series_results_cache", resultsCache("frontend.series-results-cache.", LOKI_3)),
   setting("cache_label_results", "bool", {
     default: "true",
     flag: "querier.cache-label-results",
     description: "Makes the query frontend cache label names and values",
     addedInLoki3: true,
   }),
-  ...under(
-    "label_results_cache.cache",
-    cache("frontend.label-results-cache.", UNUSED_BY_FRONTEND, { hasEmbeddedCache: true }),
-  ),
-  setting("label_results_cache.compression", "string", {
-    default: "",
-    flag: "frontend.label-results-cache.compression",
-    ignored: UNUSED_BY_FRONTEND,
-    addedInLoki3: true,
-  }),
+  ...under("label_results_cache", resultsCache("frontend.label-results-cache.", LOKI_3)),
 ];
+
+function resultsCache(flagPrefix: string, compression?: KeyMetadata): readonly KeyDefinition[] {
+  return [
+    ...under("cache", cache(flagPrefix, UNUSED_BY_FRONTEND, { hasEmbeddedCache: true })),
+    setting("compression", "string", {
+      default: "",
+      flag: `${flagPrefix}compression`,
+      ignored: UNUSED_BY_FRONTEND,
+      ...compression,
+    }),
+  ];
+}

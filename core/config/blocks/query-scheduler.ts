@@ -1,7 +1,7 @@
 /** Declares the settings of the query scheduler, the queue between query frontends and queriers. */
 import { type KeyDefinition, setting, under } from "../key-definition.ts";
 import { grpcClient } from "./grpc-client.ts";
-import { ring } from "./kvstore.ts";
+import { ring, undocumentedRingSizes } from "./kvstore.ts";
 import { UNUSED_BY_SCHEDULING } from "./shared-reasons.ts";
 
 export const QUERY_SCHEDULER: readonly KeyDefinition[] = [
@@ -31,18 +31,5 @@ export const QUERY_SCHEDULER: readonly KeyDefinition[] = [
     description: "Frontends and queriers find schedulers through a ring",
   }),
   ...under("scheduler_ring", ring("query-scheduler.ring.")),
-  setting("scheduler_ring.num_tokens", "int", {
-    default: "1",
-    description:
-      "Ring positions per member. Applies to ingesters and rulers; other rings use a fixed number",
-    addedInLoki3: true,
-    undocumented: true,
-  }),
-  setting("scheduler_ring.replication_factor", "int", {
-    default: "2",
-    description:
-      "Number of ring members responsible for each key; for ingesters, the copies of each line",
-    addedInLoki3: true,
-    undocumented: true,
-  }),
+  ...under("scheduler_ring", undocumentedRingSizes("2")),
 ];

@@ -6,7 +6,7 @@ import { ignored, type KeyDefinition, setting, under } from "../key-definition.t
 import { azure } from "./azure.ts";
 import { gcs } from "./gcs.ts";
 import { grpcClient, tls } from "./grpc-client.ts";
-import { kvstore, undocumentedInstanceKeys } from "./kvstore.ts";
+import { basicRing } from "./kvstore.ts";
 
 import { s3 } from "./s3.ts";
 
@@ -156,29 +156,13 @@ export const RULER: readonly KeyDefinition[] = [
     flag: "ruler.search-pending-for",
     ignored: UNUSED_BY_RULER,
   }),
-  ...under("ring.kvstore", kvstore("ruler.ring.", "rulers/")),
-  setting("ring.heartbeat_period", "duration", {
-    default: "5s",
-    flag: "ruler.ring.heartbeat-period",
-    description: "How often this member refreshes its ring entry",
-  }),
-  setting("ring.heartbeat_timeout", "duration", {
-    default: "1m",
-    flag: "ruler.ring.heartbeat-timeout",
-    description: "Time without a heartbeat after which a member is considered unhealthy",
-  }),
-  setting("ring.instance_interface_names", "strings", {
-    default: [],
-    flag: "ruler.ring.instance-interface-names",
-    description: "Network interfaces searched for the address to advertise",
-  }),
+  ...under("ring", basicRing("ruler.ring.", "rulers/")),
   setting("ring.num_tokens", "int", {
     default: "128",
     flag: "ruler.ring.num-tokens",
     description:
       "Ring positions per member. Applies to ingesters and rulers; other rings use a fixed number",
   }),
-  ...under("ring", undocumentedInstanceKeys("ruler.ring.")),
   setting("flush_period", "duration", {
     default: "1m",
     flag: "ruler.flush-period",

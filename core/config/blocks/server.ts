@@ -2,7 +2,7 @@
  * Declares the settings of the `server` block: the HTTP and gRPC listeners, their TLS and request
  * limits, and the server's own log. `ignored` gives the reason why a Loki setting has no effect.
  */
-import { type KeyDefinition, setting } from "../key-definition.ts";
+import { type KeyDefinition, setting, under } from "../key-definition.ts";
 
 const GRPC_DEFAULTS = "gRPC connections use the library's defaults";
 const NO_REQUEST_DETAILS = "request headers and addresses are not logged or traced";
@@ -59,48 +59,8 @@ export const SERVER: readonly KeyDefinition[] = [
     flag: "server.tls-min-version",
     description: "Oldest TLS version allowed: `VersionTLS12` or `VersionTLS13`",
   }),
-  setting("http_tls_config.cert_file", "string", {
-    default: "",
-    flag: "server.http-tls-cert-path",
-    description: "PEM file with the server certificate; turns TLS on",
-  }),
-  setting("http_tls_config.key_file", "string", {
-    default: "",
-    flag: "server.http-tls-key-path",
-    description: "PEM file with the certificate's private key",
-  }),
-  setting("http_tls_config.client_auth_type", "string", {
-    default: "",
-    flag: "server.http-tls-client-auth",
-    description:
-      "Client certificate policy, such as `NoClientCert`, `VerifyClientCertIfGiven` or `RequireAndVerifyClientCert`",
-  }),
-  setting("http_tls_config.client_ca_file", "string", {
-    default: "",
-    flag: "server.http-tls-ca-path",
-    description: "PEM file with the CA certificates used to verify client certificates",
-  }),
-  setting("grpc_tls_config.cert_file", "string", {
-    default: "",
-    flag: "server.grpc-tls-cert-path",
-    description: "PEM file with the server certificate; turns TLS on",
-  }),
-  setting("grpc_tls_config.key_file", "string", {
-    default: "",
-    flag: "server.grpc-tls-key-path",
-    description: "PEM file with the certificate's private key",
-  }),
-  setting("grpc_tls_config.client_auth_type", "string", {
-    default: "",
-    flag: "server.grpc-tls-client-auth",
-    description:
-      "Client certificate policy, such as `NoClientCert`, `VerifyClientCertIfGiven` or `RequireAndVerifyClientCert`",
-  }),
-  setting("grpc_tls_config.client_ca_file", "string", {
-    default: "",
-    flag: "server.grpc-tls-ca-path",
-    description: "PEM file with the CA certificates used to verify client certificates",
-  }),
+  ...under("http_tls_config", listenerTls("server.http-tls-")),
+  ...under("grpc_tls_config", listenerTls("server.grpc-tls-")),
   setting("register_instrumentation", "bool", {
     default: "true",
     flag: "server.register-instrumentation",
@@ -233,36 +193,6 @@ export const SERVER: readonly KeyDefinition[] = [
     flag: "server.proxy-protocol-enabled",
     addedInLoki3: true,
     ignored: "list proxies in server.trusted_proxies",
-  }),
-  setting("http_tls_config.cert", "string", {
-    default: "",
-    description: "The server certificate as PEM text, instead of `cert_file`",
-    addedInLoki3: true,
-  }),
-  setting("http_tls_config.key", "secret", {
-    default: "",
-    description: "The private key as PEM text, instead of `key_file`",
-    addedInLoki3: true,
-  }),
-  setting("http_tls_config.client_ca", "string", {
-    default: "",
-    description: "The client CA certificates as PEM text, instead of `client_ca_file`",
-    addedInLoki3: true,
-  }),
-  setting("grpc_tls_config.cert", "string", {
-    default: "",
-    description: "The server certificate as PEM text, instead of `cert_file`",
-    addedInLoki3: true,
-  }),
-  setting("grpc_tls_config.key", "secret", {
-    default: "",
-    description: "The private key as PEM text, instead of `key_file`",
-    addedInLoki3: true,
-  }),
-  setting("grpc_tls_config.client_ca", "string", {
-    default: "",
-    description: "The client CA certificates as PEM text, instead of `client_ca_file`",
-    addedInLoki3: true,
   }),
   setting("report_grpc_codes_in_instrumentation_label_enabled", "bool", {
     default: "false",
@@ -399,3 +329,44 @@ export const SERVER: readonly KeyDefinition[] = [
     lokitsOnly: true,
   }),
 ];
+
+function listenerTls(flagPrefix: string): readonly KeyDefinition[] {
+  return [
+    setting("cert_file", "string", {
+      default: "",
+      flag: `${flagPrefix}cert-path`,
+      description: "PEM file with the server certificate; turns TLS on",
+    }),
+    setting("key_file", "string", {
+      default: "",
+      flag: `${flagPrefix}key-path`,
+      description: "PEM file with the certificate's private key",
+    }),
+    setting("client_auth_type", "string", {
+      default: "",
+      flag: `${flagPrefix}client-auth`,
+      description:
+        "Client certificate policy, such as `NoClientCert`, `VerifyClientCertIfGiven` or `RequireAndVerifyClientCert`",
+    }),
+    setting("client_ca_file", "string", {
+      default: "",
+      flag: `${flagPrefix}ca-path`,
+      description: "PEM file with the CA certificates used to verify client certificates",
+    }),
+    setting("cert", "string", {
+      default: "",
+      description: "The server certificate as PEM text, instead of `cert_file`",
+      addedInLoki3: true,
+    }),
+    setting("key", "secret", {
+      default: "",
+      description: "The private key as PEM text, instead of `key_file`",
+      addedInLoki3: true,
+    }),
+    setting("client_ca", "string", {
+      default: "",
+      description: "The client CA certificates as PEM text, instead of `client_ca_file`",
+      addedInLoki3: true,
+    }),
+  ];
+}

@@ -3,7 +3,6 @@
  * These are the explanations that the warnings of several configuration blocks share.
  */
 
-export const NO_HEDGING = "requests to the store are retried, not hedged";
 export const UNUSED_BY_BACKEND_CLIENTS = "calls to index gateways and the compactor do not use it";
 export const UNUSED_BY_SCHEDULING = "query scheduling needs no such setting";
 export const IPV6_ALWAYS_ON =

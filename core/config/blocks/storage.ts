@@ -7,10 +7,10 @@ import { ignored, type KeyDefinition, setting, under } from "../key-definition.t
 import { azure } from "./azure.ts";
 import { cache } from "./cache.ts";
 import { gcs } from "./gcs.ts";
-import { NAMED_OBJECT_STORES, OBJECT_STORE } from "./object-store.ts";
+import { congestionControl, hedging } from "./hedging.ts";
+import { NAMED_OBJECT_STORES, namedStores, OBJECT_STORE } from "./object-store.ts";
 import { s3 } from "./s3.ts";
 import { ALIBABA, BOS, COS } from "./s3-compatible.ts";
-import { NO_HEDGING, UNUSED_BY_BACKEND_CLIENTS } from "./shared-reasons.ts";
 import { SHIPPERS } from "./shippers.ts";
 
 const FETCHED_ON_DEMAND = "blocks are fetched on demand; see storage_config.max_bytes_in_flight";
@@ -35,57 +35,15 @@ export const STORAGE: readonly KeyDefinition[] = [
   ...under("gcs", gcs("")),
   ...under("filesystem", FILESYSTEM),
   ignored("swift", UNSUPPORTED_PROVIDER),
-  setting("hedging.at", "duration", {
-    default: "0s",
-    flag: "store.hedge-requests-at",
-    ignored: NO_HEDGING,
-  }),
-  setting("hedging.up_to", "int", {
-    default: "2",
-    flag: "store.hedge-requests-up-to",
-    ignored: NO_HEDGING,
-  }),
-  setting("hedging.max_per_second", "int", {
-    default: "5",
-    flag: "store.hedge-max-per-second",
-    ignored: NO_HEDGING,
-  }),
-  setting(
-    "named_stores.aws",
-    { map: s3("") },
-    { description: "Additional named stores, which a schema period selects with `object_store`" },
-  ),
-  setting(
-    "named_stores.filesystem",
-    { map: FILESYSTEM },
-    { description: "Additional named stores, which a schema period selects with `object_store`" },
-  ),
-  setting(
-    "named_stores.azure",
-    { map: azure("") },
-    { description: "Additional named stores, which a schema period selects with `object_store`" },
-  ),
-  setting(
-    "named_stores.bos",
-    { map: BOS },
-    { description: "Additional named stores, which a schema period selects with `object_store`" },
-  ),
-  setting(
-    "named_stores.gcs",
-    { map: gcs("") },
-    { description: "Additional named stores, which a schema period selects with `object_store`" },
-  ),
-  setting(
-    "named_stores.alibabacloud",
-    { map: ALIBABA },
-    { description: "Additional named stores, which a schema period selects with `object_store`" },
-  ),
+  ...under("hedging", hedging("store.")),
+  namedStores("aws", s3("")),
+  namedStores("filesystem", FILESYSTEM),
+  namedStores("azure", azure("")),
+  namedStores("bos", BOS),
+  namedStores("gcs", gcs("")),
+  namedStores("alibabacloud", ALIBABA),
   ignored("named_stores.swift", UNSUPPORTED_PROVIDER),
-  setting(
-    "named_stores.cos",
-    { map: COS },
-    { description: "Additional named stores, which a schema period selects with `object_store`" },
-  ),
+  namedStores("cos", COS),
   ...["bigtable", "cassandra", "grpc_store"].map((name) => ignored(name, OLD_STORE)),
   setting("boltdb.directory", "string", {
     default: "",
@@ -176,66 +134,7 @@ export const STORAGE: readonly KeyDefinition[] = [
       "Write and use index segments, below lokits/segments/, which let queries skip the text of chunks",
     lokitsOnly: true,
   }),
-  setting("congestion_control.enabled", "bool", {
-    default: "false",
-    flag: "store.congestion-control.enabled",
-    ignored: NO_HEDGING,
-    addedInLoki3: true,
-  }),
-  setting("congestion_control.controller.strategy", "string", {
-    default: "",
-    flag: "store.congestion-control.strategy",
-    ignored: NO_HEDGING,
-    addedInLoki3: true,
-  }),
-  setting("congestion_control.controller.aimd.start", "int", {
-    default: "2000",
-    flag: "store.congestion-control.strategy.aimd.start",
-    ignored: NO_HEDGING,
-    addedInLoki3: true,
-  }),
-  setting("congestion_control.controller.aimd.upper_bound", "int", {
-    default: "10000",
-    flag: "store.congestion-control.strategy.aimd.upper-bound",
-    ignored: NO_HEDGING,
-    addedInLoki3: true,
-  }),
-  setting("congestion_control.controller.aimd.backoff_factor", "float", {
-    default: "0.5",
-    flag: "store.congestion-control.strategy.aimd.backoff-factor",
-    ignored: NO_HEDGING,
-    addedInLoki3: true,
-  }),
-  setting("congestion_control.retry.strategy", "string", {
-    default: "",
-    flag: "store.congestion-control.retry.strategy",
-    ignored: NO_HEDGING,
-    addedInLoki3: true,
-  }),
-  setting("congestion_control.retry.limit", "int", {
-    default: "2",
-    flag: "store.congestion-control.retry.strategy.limited.limit",
-    ignored: NO_HEDGING,
-    addedInLoki3: true,
-  }),
-  setting("congestion_control.hedging.config.at", "duration", {
-    ignored: NO_HEDGING,
-    addedInLoki3: true,
-  }),
-  setting("congestion_control.hedging.config.up_to", "int", {
-    ignored: NO_HEDGING,
-    addedInLoki3: true,
-  }),
-  setting("congestion_control.hedging.config.max_per_second", "int", {
-    ignored: NO_HEDGING,
-    addedInLoki3: true,
-  }),
-  setting("congestion_control.hedging.strategy", "string", {
-    default: "",
-    flag: "store.congestion-control.hedge.strategy",
-    ignored: NO_HEDGING,
-    addedInLoki3: true,
-  }),
+  ...under("congestion_control", congestionControl("store.congestion-control.")),
   ...under("object_store", [...OBJECT_STORE, ...NAMED_OBJECT_STORES]),
   ignored("bloom_shipper", "lokits has no such component", { addedInLoki3: true }),
   setting("object_prefix", "string", {
@@ -249,18 +148,6 @@ export const STORAGE: readonly KeyDefinition[] = [
     flag: "use-thanos-objstore",
     description:
       "Takes the stores from `object_store` and `ruler_storage` instead of the per-provider blocks",
-    addedInLoki3: true,
-  }),
-  setting("boltdb_shipper.index_gateway_client.time_based_sharding_buckets", "strings", {
-    default: [],
-    flag: "boltdb.shipper.index-gateway-client.time-based-sharding-buckets",
-    ignored: UNUSED_BY_BACKEND_CLIENTS,
-    addedInLoki3: true,
-  }),
-  setting("tsdb_shipper.index_gateway_client.time_based_sharding_buckets", "strings", {
-    default: [],
-    flag: "tsdb.shipper.index-gateway-client.time-based-sharding-buckets",
-    ignored: UNUSED_BY_BACKEND_CLIENTS,
     addedInLoki3: true,
   }),
 ];
