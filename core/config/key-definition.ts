@@ -75,18 +75,19 @@ export function setting(key: string, type: KeyType, options: SettingOptions): Ke
   return [key, type, defaultValue, flag, metadata];
 }
 
-/** Adds metadata to every key of a block. What a key declares itself takes precedence. */
+/**
+ * Adds metadata to every key of a block, including those of its lists. What a key declares itself
+ * takes precedence.
+ */
 export function markAll(
   shared: KeyMetadata,
   definitions: readonly KeyDefinition[],
 ): readonly KeyDefinition[] {
-  return definitions.map(([key, type, defaultValue, flag, metadata]) => [
-    key,
-    type,
-    defaultValue,
-    flag,
-    { ...shared, ...metadata },
-  ]);
+  return definitions.map(([key, type, defaultValue, flag, metadata]) => {
+    const isList = typeof type === "object" && "list" in type;
+    const markedType = isList ? { list: markAll(shared, type.list) } : type;
+    return [key, markedType, defaultValue, flag, { ...shared, ...metadata }];
+  });
 }
 
 /** Marks every key of a reusable block as ignored. A key that already has a reason keeps it. */

@@ -9,20 +9,17 @@ export const CLUSTER_AUTH: readonly KeyDefinition[] = [
     default: "",
     flag: "cluster-auth.secret",
     description: "The secret that all members share, at least 20 characters",
-    lokitsOnly: true,
   }),
   setting("secret_file", "string", {
     default: "",
     flag: "cluster-auth.secret-file",
     description:
       "File with the secret on its first line, read at startup. Secrets on further lines are also accepted, which allows rotation",
-    lokitsOnly: true,
   }),
   setting("mode", "string", {
     default: "enforce",
     flag: "cluster-auth.mode",
     description:
       "`enforce` rejects callers without the secret. To add a secret to a running cluster, do rolling restarts with `accept`, then `send`, then `enforce`. `open` uses no secret, and keeps the cluster ports open even for a single process",
-    lokitsOnly: true,
   }),
 ];

@@ -7,12 +7,10 @@ export const COLLECT: readonly KeyDefinition[] = [
     flag: "collect",
     description:
       "Logs of this host to collect: docker, docker:ADDRESS, journal, journal:DIRECTORY or a glob",
-    lokitsOnly: true,
   }),
   setting("tenant", "string", {
     default: "",
     flag: "collect.tenant",
     description: "Tenant of the collected logs; required with auth_enabled",
-    lokitsOnly: true,
   }),
 ];

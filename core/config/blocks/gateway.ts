@@ -9,30 +9,25 @@ export const GATEWAY: readonly KeyDefinition[] = [
     default: "",
     flag: "gateway.distributor-url",
     description: "URL to which the gateway forwards pushes",
-    lokitsOnly: true,
   }),
   setting("query_frontend_url", "string", {
     default: "",
     flag: "gateway.query-frontend-url",
     description: "URL to which the gateway forwards queries",
-    lokitsOnly: true,
   }),
   setting("querier_url", "string", {
     default: "",
     flag: "gateway.querier-url",
     description: "URL to which the gateway forwards live tails",
-    lokitsOnly: true,
   }),
   setting("ruler_url", "string", {
     default: "",
     flag: "gateway.ruler-url",
     description: "URL to which the gateway forwards the rules API",
-    lokitsOnly: true,
   }),
   setting("compactor_url", "string", {
     default: "",
     flag: "gateway.compactor-url",
     description: "URL to which the gateway forwards delete requests",
-    lokitsOnly: true,
   }),
 ];

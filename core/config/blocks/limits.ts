@@ -11,7 +11,7 @@ import {
   SHARD_STREAMS_TABLE,
 } from "../../model/limit-table.ts";
 import { msToNs } from "../../model/time.ts";
-import { type KeyDefinition, setting } from "../key-definition.ts";
+import { type KeyDefinition, markAll, setting } from "../key-definition.ts";
 import { printSize } from "../sizes.ts";
 
 const AUTOMATIC_SHARDS = "tsdb_max_bytes_per_shard determines the number of shards";
@@ -224,219 +224,184 @@ const LOKI_3_LIMITS: readonly KeyDefinition[] = [
   setting("discover_generic_fields.fields", "free", {
     description:
       "Structured metadata to extract on ingestion: for each name, the fields to take it from",
-    addedInLoki3: true,
   }),
   setting("use_owned_stream_count", "bool", {
     default: "false",
     flag: "ingester.use-owned-stream-count",
     ignored: "all streams in memory count",
-    addedInLoki3: true,
   }),
   setting("tsdb_sharding_strategy", "string", {
     default: "power_of_two",
     flag: "limits.tsdb-sharding-strategy",
     ignored: AUTOMATIC_SHARDS,
-    addedInLoki3: true,
   }),
   setting("tsdb_precompute_chunks", "bool", {
     default: "false",
     flag: "querier.tsdb-precompute-chunks",
     ignored: AUTOMATIC_SHARDS,
-    addedInLoki3: true,
   }),
   setting("max_query_capacity", "float", {
     default: "0",
     flag: "frontend.max-query-capacity",
     ignored: "all queriers answer every tenant",
-    addedInLoki3: true,
   }),
   setting("split_recent_metadata_queries_by_interval", "span", {
     default: "1h",
     flag: "experimental.querier.split-recent-metadata-queries-by-interval",
     ignored: NO_SPLITTING,
-    addedInLoki3: true,
   }),
   setting("recent_metadata_query_window", "span", {
     default: "0s",
     flag: "experimental.querier.recent-metadata-query-window",
     ignored: NO_SPLITTING,
-    addedInLoki3: true,
   }),
   setting("split_instant_metric_queries_by_interval", "span", {
     default: "1h",
     flag: "querier.split-instant-metric-queries-by-interval",
     ignored: NO_SPLITTING,
-    addedInLoki3: true,
   }),
   setting("engine_results_cache_time_bucket_interval", "span", {
     default: "1d",
     flag: "querier.engine-results-cache-time-bucket-interval",
     ignored: ONE_ENGINE,
-    addedInLoki3: true,
   }),
   setting("split_ingester_queries_by_interval", "span", {
     default: "0s",
     flag: "querier.split-ingester-queries-by-interval",
     ignored: NO_SPLITTING,
-    addedInLoki3: true,
   }),
   setting("ruler_enable_wal_replay", "bool", {
     default: "true",
     flag: "ruler.enable-wal-replay",
     ignored: ONE_QUEUE,
-    addedInLoki3: true,
   }),
   setting("shard_streams.time_sharding_enabled", "bool", {
     default: "false",
     flag: "shard-streams.time-sharding-enabled",
     description:
       "Puts old lines in streams with a `__time_shard__` label, so that they are not rejected as too far behind",
-    addedInLoki3: true,
   }),
   setting("shard_streams.time_sharding_ignore_recent", "span", {
     default: "40m",
     flag: "shard-streams.time-sharding-ignore-recent",
     description: "Lines younger than this are not sharded by time",
-    addedInLoki3: true,
   }),
   setting("index_gateway_max_capacity", "float", {
     default: "1",
     flag: "index-gateway.max-capacity",
     ignored: "use index_gateway_shard_size",
-    addedInLoki3: true,
   }),
   setting("otlp_config.resource_attributes.ignore_defaults", "bool", {
     default: "false",
     description: "Ignores the distributor's list of resource attributes that become labels",
-    addedInLoki3: true,
   }),
   setting(
     "otlp_config.resource_attributes.attributes_config",
     { list: OTLP_RULE },
-    { description: "Rules for resource attributes; the first match applies", addedInLoki3: true },
+    { description: "Rules for resource attributes; the first match applies" },
   ),
   setting(
     "otlp_config.scope_attributes",
     { list: OTLP_RULE },
-    { description: "Rules for scope attributes; the first match applies", addedInLoki3: true },
+    { description: "Rules for scope attributes; the first match applies" },
   ),
   setting(
     "otlp_config.log_attributes",
     { list: OTLP_RULE },
-    { description: "Rules for log record attributes; the first match applies", addedInLoki3: true },
+    { description: "Rules for log record attributes; the first match applies" },
   ),
   setting("otlp_config.severity_text_as_label", "bool", {
     default: "false",
     description: "Makes a record's severity text a stream label",
-    addedInLoki3: true,
   }),
   setting("block_ingestion_policy_until", "free", {
     description:
       "Times until which pushes are rejected, by policy name; `*` is streams without a policy",
-    addedInLoki3: true,
   }),
   setting("block_ingestion_until", "string", {
     default: "0",
     flag: "limits.block-ingestion-until",
     description: "Time (RFC 3339) until which the tenant's pushes are rejected",
-    addedInLoki3: true,
   }),
   setting("policy_enforced_labels", "free", {
     description: "Labels that pushed streams must have, by policy name; `*` is all streams",
-    addedInLoki3: true,
   }),
   setting("policy_stream_mapping", "free", {
     description: "Defines policies: for each name, a list of `selector` and `priority`",
-    addedInLoki3: true,
   }),
   setting("ingestion_partitions_tenant_shard_size", "int", {
     default: "0",
     flag: "limits.ingestion-partition-tenant-shard-size",
     ignored: "Kafka is not supported",
-    addedInLoki3: true,
   }),
   setting("pattern_ingester_tokenizable_json_fields_default", "string", {
     default: "log,message,msg,msg_,_msg,content",
     flag: "limits.pattern-ingester-tokenizable-json-fields",
     ignored: WHOLE_LINES,
-    addedInLoki3: true,
   }),
   setting("pattern_ingester_tokenizable_json_fields_append", "string", {
     default: "",
     flag: "limits.pattern-ingester-tokenizable-json-fields-append",
     ignored: WHOLE_LINES,
-    addedInLoki3: true,
   }),
   setting("pattern_ingester_tokenizable_json_fields_delete", "string", {
     default: "",
     flag: "limits.pattern-ingester-tokenizable-json-fields-delete",
     ignored: WHOLE_LINES,
-    addedInLoki3: true,
   }),
   setting("metric_aggregation_enabled", "bool", {
     default: "false",
     flag: "limits.aggregation-enabled",
     ignored: NO_PATTERN_STORE,
-    addedInLoki3: true,
   }),
   setting("pattern_persistence_enabled", "bool", {
     default: "false",
     flag: "limits.pattern-persistence-enabled",
     ignored: NO_PATTERN_STORE,
-    addedInLoki3: true,
   }),
   setting("pattern_persistence_granularity", "span", {
     default: "0s",
     flag: "limits.pattern-persistence-granularity",
     ignored: NO_PATTERN_STORE,
-    addedInLoki3: true,
   }),
   setting("pattern_rate_threshold", "float", {
     default: "1",
     flag: "limits.pattern-rate-threshold",
     ignored: NO_PATTERN_STORE,
-    addedInLoki3: true,
   }),
   setting("policy_override_limits", "free", {
     ignored: "limits apply per tenant, not per policy",
-    addedInLoki3: true,
     undocumented: true,
   }),
   ...BLOOM_KEY_NAMES.map((name) =>
-    setting(`bloom_${name}`, "free", { ignored: "lokits builds no blooms", addedInLoki3: true }),
+    setting(`bloom_${name}`, "free", { ignored: "lokits builds no blooms" }),
   ),
   setting("s3_sse_type", "string", {
     default: "",
     ignored: STORE_WIDE_ENCRYPTION,
-    addedInLoki3: true,
   }),
   setting("s3_sse_kms_key_id", "string", {
     default: "",
     ignored: STORE_WIDE_ENCRYPTION,
-    addedInLoki3: true,
   }),
   setting("s3_sse_kms_encryption_context", "string", {
     default: "",
     ignored: STORE_WIDE_ENCRYPTION,
-    addedInLoki3: true,
   }),
   setting("max_scan_task_parallelism", "int", {
     default: "0",
     flag: "limits.max-scan-task-parallelism",
     ignored: ONE_ENGINE,
-    addedInLoki3: true,
   }),
   setting("debug_engine_tasks", "bool", {
     default: "false",
     flag: "limits.debug-engine-tasks",
     ignored: ONE_ENGINE,
-    addedInLoki3: true,
   }),
   setting("debug_engine_streams", "bool", {
     default: "false",
     flag: "limits.debug-engine-streams",
     ignored: ONE_ENGINE,
-    addedInLoki3: true,
   }),
 ];
 
@@ -444,7 +409,7 @@ export const LIMITS: readonly KeyDefinition[] = [
   ...Object.values(LIMIT_TABLE).map(toSetting),
   ...Object.values(SHARD_STREAMS_TABLE).map(toSetting),
   ...BASE_LIMITS,
-  ...LOKI_3_LIMITS,
+  ...markAll({ addedInLoki3: true }, LOKI_3_LIMITS),
 ];
 
 function toSetting(definition: LimitDefinition): KeyDefinition {

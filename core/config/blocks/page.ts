@@ -7,26 +7,22 @@ const QUERY: readonly KeyDefinition[] = [
   setting("name", "string", {
     default: "",
     description: "Title of the saved query",
-    lokitsOnly: true,
   }),
   setting("query", "string", {
     default: "",
     description: "LogQL text of the saved query",
-    lokitsOnly: true,
   }),
 ];
 
 const LINK: readonly KeyDefinition[] = [
-  setting("name", "string", { default: "", description: "Text of the link", lokitsOnly: true }),
+  setting("name", "string", { default: "", description: "Text of the link" }),
   setting("field", "string", {
     default: "",
     description: "Label, structured metadata or parsed field that gets the link",
-    lokitsOnly: true,
   }),
   setting("url", "string", {
     default: "",
     description: "HTTP or HTTPS URL, in which `{{name}}` stands for the value of a field",
-    lokitsOnly: true,
   }),
 ];
 
@@ -35,14 +31,12 @@ export const PAGE: readonly KeyDefinition[] = [
     default: "true",
     flag: "page.enabled",
     description: "Serves the web UI at `/`",
-    lokitsOnly: true,
   }),
   setting("ask_above", "size", {
     default: "2GB",
     flag: "page.ask-above",
     description:
       "The web UI asks for confirmation before a query that may read more than this; 0 for never",
-    lokitsOnly: true,
   }),
   setting(
     "queries",
@@ -50,7 +44,6 @@ export const PAGE: readonly KeyDefinition[] = [
     {
       default: [],
       description: "Saved queries that the web UI offers to all users",
-      lokitsOnly: true,
     },
   ),
   setting(
@@ -60,7 +53,6 @@ export const PAGE: readonly KeyDefinition[] = [
       default: [],
       description:
         "Links that the web UI shows beside fields, such as from a trace ID to a tracing UI",
-      lokitsOnly: true,
     },
   ),
   setting("grafana_url", "url", {
@@ -68,6 +60,5 @@ export const PAGE: readonly KeyDefinition[] = [
     flag: "page.grafana-url",
     description:
       "Grafana URL that the web UI links to; append `?datasource=UID` to select the data source",
-    lokitsOnly: true,
   }),
 ];

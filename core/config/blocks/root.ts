@@ -3,7 +3,14 @@
  * the other files of this folder declare, each nested under its name.
  */
 
-import { ignoreAll, ignored, type KeyDefinition, setting, under } from "../key-definition.ts";
+import {
+  ignoreAll,
+  ignored,
+  type KeyDefinition,
+  markAll,
+  setting,
+  under,
+} from "../key-definition.ts";
 import { AUTH } from "./auth.ts";
 import { CHUNK_STORE } from "./chunk-store.ts";
 import { CLUSTER_AUTH } from "./cluster-auth.ts";
@@ -119,8 +126,8 @@ export const ROOT: readonly KeyDefinition[] = [
     undocumented: true,
   }),
   ...under("server", SERVER),
-  ...under("auth", AUTH),
-  ...under("cluster_auth", CLUSTER_AUTH),
+  ...lokitsBlock("auth", AUTH),
+  ...lokitsBlock("cluster_auth", CLUSTER_AUTH),
   setting("no_auth_tenant", "string", {
     default: "fake",
     flag: "auth.no-auth-tenant",
@@ -159,9 +166,9 @@ export const ROOT: readonly KeyDefinition[] = [
   ),
   ...under("query_scheduler", QUERY_SCHEDULER),
   ...under("frontend", FRONTEND),
-  ...under("gateway", GATEWAY),
-  ...under("page", PAGE),
-  ...under("collect", COLLECT),
+  ...lokitsBlock("gateway", GATEWAY),
+  ...lokitsBlock("page", PAGE),
+  ...lokitsBlock("collect", COLLECT),
   ...under("query_range", QUERY_RANGE),
   ...under("ruler", RULER),
   setting("ruler_storage", "free", {
@@ -222,4 +229,9 @@ function internalServer(): readonly KeyDefinition[] {
       ...(!isTls && { ignored: reason }),
     });
   });
+}
+
+/** Places a block that Loki does not have. */
+function lokitsBlock(path: string, keys: readonly KeyDefinition[]): readonly KeyDefinition[] {
+  return under(path, markAll({ lokitsOnly: true }, keys));
 }
