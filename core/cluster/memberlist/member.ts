@@ -196,7 +196,6 @@ export class GossipMember {
           member,
           address: toDialAddress(address),
         });
-        application.changed?.(change, node);
         break;
       }
       case "rejected":

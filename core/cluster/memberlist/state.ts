@@ -140,8 +140,6 @@ export interface GossipApplication {
   merge(state: Uint8Array): void;
   /** Handles a broadcast. The application must rebroadcast anything that is new to it. */
   handleMessage(payload: Uint8Array): void;
-  /** Called when a member joins, leaves, dies or is updated. */
-  changed?(change: (GossipEffect & { kind: "member" })["change"], node: GossipNode): void;
 }
 
 /**
