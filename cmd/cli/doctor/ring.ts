@@ -4,12 +4,10 @@
  */
 import { openTcpTransport } from "../../../adapters/cluster/memberlist/tcp.ts";
 import { Envelope } from "../../../core/cluster/memberlist/envelope.ts";
-import { KeyValueStore } from "../../../core/cluster/memberlist/key-value-store.ts";
 import { fetchMemberState } from "../../../core/cluster/memberlist/stream-exchange.ts";
 import { decodeRing, toMembers } from "../../../core/cluster/ring/codec.ts";
-import { GossipRingStore, ringCodec } from "../../../core/cluster/ring/gossip-store.ts";
+import { GossipRingStore } from "../../../core/cluster/ring/gossip-store.ts";
 import type { Config } from "../../../core/config/config.ts";
-import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { RING_KEYS, type RingMembers, type RingName } from "../../../core/ports/ring.ts";
 import {
   findRingBackend,
@@ -99,10 +97,7 @@ async function checkGossip(config: Config): Promise<ProbeResult[]> {
 /** Checks the ingester ring in the gossip state that a memberlist member sent. */
 function checkGossipState(config: Config, state: Uint8Array): ProbeResult[] {
   if (findRingBackend(config, "ingester")?.store !== "memberlist") return [ok("answers")];
-  // Infinity keeps the tombstones of departed members indefinitely.
-  const codec = ringCodec(runtime.clock, Infinity);
-  const store = new KeyValueStore([codec], NOOP_LOGGER);
-  store.merge(state);
+  const store = GossipRingStore.fromState(state, runtime.clock);
   const key = ringKey(config, "ingester");
   const existingRingKey = store.keys().find((name) => name.endsWith(`/${RING_KEYS.ingester}`));
   if (existingRingKey !== undefined && !store.keys().includes(key))
@@ -112,7 +107,7 @@ function checkGossipState(config: Config, state: Uint8Array): ProbeResult[] {
         "set kvstore.prefix as on the other members",
       ),
     ];
-  return checkIngesters(config, new GossipRingStore(store, codec, runtime.clock).read(key));
+  return checkIngesters(config, store.read(key));
 }
 
 function checkIngesters(config: Config, members: RingMembers): ProbeResult[] {

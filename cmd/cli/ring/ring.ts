@@ -6,16 +6,14 @@ import { type ArgsDef, defineCommand } from "citty";
 import { systemResolver } from "../../../adapters/cluster/dns/resolver.ts";
 import { openTcpTransport } from "../../../adapters/cluster/memberlist/tcp.ts";
 import { Envelope } from "../../../core/cluster/memberlist/envelope.ts";
-import { KeyValueStore } from "../../../core/cluster/memberlist/key-value-store.ts";
 import { Keyring } from "../../../core/cluster/memberlist/keyring.ts";
 import { toDialAddress } from "../../../core/cluster/memberlist/peer-address.ts";
 import type { PushPull } from "../../../core/cluster/memberlist/push-pull.ts";
 import { fetchMemberState } from "../../../core/cluster/memberlist/stream-exchange.ts";
-import { GossipRingStore, ringCodec } from "../../../core/cluster/ring/gossip-store.ts";
+import { GossipRingStore } from "../../../core/cluster/ring/gossip-store.ts";
 import { computeOwnership } from "../../../core/cluster/ring/ownership.ts";
 import { ClusterSecret } from "../../../core/cluster/rpc/cluster-secret.ts";
 import { findMembers } from "../../../core/lib/net/discovery.ts";
-import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import type { RingInstance } from "../../../core/ports/ring.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { parseFlags, UsageError } from "../../terminal/flags.ts";
@@ -69,13 +67,8 @@ async function ring(rawArgs: readonly string[]): Promise<number> {
     await findMembers(seed, systemResolver, DEFAULT_PORT),
     envelope,
   );
-  const { clock } = runtime;
-  // Infinity keeps the tombstones of departed members indefinitely.
-  const codec = ringCodec(clock, Number.POSITIVE_INFINITY);
-  const store = new KeyValueStore([codec], NOOP_LOGGER);
-  store.merge(remoteState.userState);
-  const rings = new GossipRingStore(store, codec, clock);
-  const ringList = store.keys().map((key) => [key, [...rings.read(key).values()]] as const);
+  const rings = GossipRingStore.fromState(remoteState.userState, runtime.clock);
+  const ringList = rings.keys().map((key) => [key, [...rings.read(key).values()]] as const);
   await print(
     flags.isEnabled("json")
       ? [formatJson(remoteState, ringList)]

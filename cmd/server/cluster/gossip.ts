@@ -12,18 +12,16 @@ import {
   joinWithRetry,
   rejoinPeriodically,
 } from "../../../core/cluster/memberlist/join.ts";
-import { KeyValueStore } from "../../../core/cluster/memberlist/key-value-store.ts";
 import { GossipMember } from "../../../core/cluster/memberlist/member.ts";
 import { normalizePeerAddress } from "../../../core/cluster/memberlist/peer-address.ts";
 import {
   type GossipSettings,
   LOKI_GOSSIP_SETTINGS,
 } from "../../../core/cluster/memberlist/settings.ts";
-import { GossipRingStore, ringCodec } from "../../../core/cluster/ring/gossip-store.ts";
+import { GossipRingStore } from "../../../core/cluster/ring/gossip-store.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
-import type { RingStore } from "../../../core/ports/ring.ts";
 import type { SeedStatus } from "../../../core/server/roles/peer-history.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -35,10 +33,8 @@ import { resolveSeeds, trackSeeds } from "./seeds.ts";
 export interface Gossip {
   /** This process as a participant in the gossip. */
   readonly member: GossipMember;
-  /** The key-value data that gossip replicates to all members. */
-  readonly store: KeyValueStore;
-  /** Reads and updates the rings in that data. */
-  readonly rings: RingStore;
+  /** The rings that gossip replicates to all members. */
+  readonly store: GossipRingStore;
   /** Broadcasts that this member is leaving, then stops. */
   close(): Promise<void>;
 }
@@ -59,13 +55,17 @@ export async function openGossip(config: Config, deps: GossipDeps): Promise<Goss
   const { clock, random } = runtime;
   const { logger, meter } = deps;
   const durationMs = (key: string) => config.ms(`memberlist.${key}`);
-  const codec = ringCodec(clock, durationMs("left_ingesters_timeout"));
-  const store = new KeyValueStore([codec], logger);
+  const store = new GossipRingStore({
+    clock,
+    logger,
+    leftTimeoutMs: durationMs("left_ingesters_timeout"),
+    broadcast: (broadcast) => member.broadcast(broadcast),
+  });
   const auth = await getClusterAuth(config);
   const transport = await withKeysInError("memberlist.bind_addr, bind_port", () =>
     openTransport(config),
   );
-  const member = new GossipMember({
+  const member: GossipMember = new GossipMember({
     self: {
       name: createNodeName(config),
       address: normalizePeerAddress(transport.address),
@@ -87,7 +87,6 @@ export async function openGossip(config: Config, deps: GossipDeps): Promise<Goss
     logger,
     meter,
   });
-  store.setBroadcaster((broadcast) => member.broadcast(broadcast));
   await joinCluster(config, member, {
     ...deps,
     ownAddress: normalizePeerAddress(transport.address),
@@ -95,7 +94,6 @@ export async function openGossip(config: Config, deps: GossipDeps): Promise<Goss
   return {
     member,
     store,
-    rings: new GossipRingStore(store, codec, clock),
     close: async () => {
       await member.flushBroadcasts(durationMs("broadcast_timeout_for_local_updates_on_shutdown"));
       await member.leave(durationMs("leave_timeout"));

@@ -42,7 +42,7 @@ export async function openRingStores(config: Config, deps: GossipDeps): Promise<
     const { store, block } = findRingBackend(config, name)!;
     if (store === "memberlist") {
       gossip ??= await openGossip(config, deps);
-      stores.set(ringKey(config, name), gossip.rings);
+      stores.set(ringKey(config, name), gossip.store);
     } else {
       const client = await openConsulOrEtcd(config, block, shutdown.signal, store);
       const server = store === "consul" ? meteredConsul(client, name, deps.meter) : client;

@@ -1,4 +1,5 @@
 /** Tests the ring encoding against Loki's bytes, and the merging of rings. */
+
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -6,11 +7,11 @@ import { extractPacket, recordedConnections } from "../../../fixtures/gossip/cap
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
-import { decodePair, encodePair, KeyValueStore } from "../memberlist/key-value-store.ts";
 import { decodePacket, decompressMessage } from "../memberlist/packet.ts";
 import { decodePushPull } from "../memberlist/push-pull.ts";
+import { decodeRing, encodeRing } from "./codec.ts";
 import { decodeDesc, encodeDesc, type InstanceDesc, type RingDesc } from "./desc.ts";
-import { GossipRingStore, ringCodec } from "./gossip-store.ts";
+import { GossipRingStore, KEY_VALUE_PAIR } from "./gossip-store.ts";
 import { mergeRings } from "./merge.ts";
 
 const instance: InstanceDesc = {
@@ -34,8 +35,7 @@ test("encodeDesc() and decodeDesc() agree with Loki", () => {
   const left = decodeDesc(Uint8Array.fromHex(LEFT_HEX));
   assert.equal(left.get("ingester-0")!.state, "LEFT");
   assert.equal(encodeDesc(left).toHex(), LEFT_HEX);
-  const codec = ringCodec(new SimClock(), 0);
-  assert.deepEqual(codec.decode(codec.encode(desc)), desc);
+  assert.deepEqual(decodeRing(encodeRing(desc)), desc);
 });
 
 test("unknown fields from newer members are preserved", () => {
@@ -49,9 +49,12 @@ test("unknown fields from newer members are preserved", () => {
 
 test("replaying recorded gossip reproduces the cluster's ring", () => {
   const clock = new SimClock(BigInt(Date.parse("2026-11-23T07:19:46Z")) * 1_000_000n);
-  const codec = ringCodec(clock, 300_000);
-  const store = new KeyValueStore([codec], NOOP_LOGGER);
-  const rings = new GossipRingStore(store, codec, clock);
+  const store = new GossipRingStore({
+    clock,
+    logger: NOOP_LOGGER,
+    leftTimeoutMs: 300_000,
+    broadcast() {},
+  });
   const loadExpected = (name: string) => {
     const path = new URL(`../../../fixtures/gossip/${name}.json`, import.meta.url);
     const { shards } = JSON.parse(readFileSync(path, "utf8"));
@@ -64,7 +67,7 @@ test("replaying recorded gossip reproduces the cluster's ring", () => {
   };
   const currentRing = () =>
     new Map(
-      [...rings.read("collectors/ring")].map(([id, { state, address, tokens }]) => [
+      [...store.read("collectors/ring")].map(([id, { state, address, tokens }]) => [
         id,
         { state, address, tokens },
       ]),
@@ -77,10 +80,13 @@ test("replaying recorded gossip reproduces the cluster's ring", () => {
     const payloads = packet === undefined ? [] : decodePacket(packet);
     for (const message of payloads) {
       if (message.kind !== "user") continue;
-      const { key, codec: id, value } = decodePair(message.payload);
-      assert.equal(encodePair(key, id, value).toHex(), message.payload.toHex());
+      const { key, codec: id, value } = KEY_VALUE_PAIR.decode(message.payload);
+      assert.equal(
+        KEY_VALUE_PAIR.encode({ key, codec: id, value }).toHex(),
+        message.payload.toHex(),
+      );
       if (id === "ringDesc")
-        assert.deepEqual(codec.decode(codec.encode(codec.decode(value))), codec.decode(value));
+        assert.deepEqual(decodeRing(encodeRing(decodeRing(value))), decodeRing(value));
       store.handleMessage(message.payload);
     }
     // A first byte of 2 marks a stream, whose response is a push/pull with the full state.

@@ -3,10 +3,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { SimClock } from "../../sim/clock.ts";
-import { KeyValueStore } from "../memberlist/key-value-store.ts";
 import { LOKI_GOSSIP_SETTINGS } from "../memberlist/settings.ts";
 import { memberAddress, SimCluster } from "../memberlist/testing/sim-cluster.ts";
-import { GossipRingStore, ringCodec } from "./gossip-store.ts";
+import { GossipRingStore } from "./gossip-store.ts";
 
 const MEMBERS = 20;
 
@@ -15,10 +14,12 @@ function createCluster() {
   const sender = cluster.add(0);
   for (let number = 1; number < MEMBERS; number++) cluster.sync(cluster.add(number), sender);
   const clock = new SimClock();
-  const codec = ringCodec(clock, 300_000);
-  const store = new KeyValueStore([codec], NOOP_LOGGER);
-  store.setBroadcaster((broadcast) => cluster.broadcast(sender, broadcast));
-  const rings = new GossipRingStore(store, codec, clock);
+  const rings = new GossipRingStore({
+    clock,
+    logger: NOOP_LOGGER,
+    leftTimeoutMs: 300_000,
+    broadcast: (broadcast) => cluster.broadcast(sender, broadcast),
+  });
   // The simulated members pass nothing on, so this counts those that the sender has reached.
   const countReached = (ms = 2000) => {
     cluster.run(ms);

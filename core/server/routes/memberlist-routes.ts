@@ -1,6 +1,8 @@
 /** The `/memberlist` status page lists the gossip members and the keys of their shared store. */
+
 import { toDialAddress } from "../../cluster/memberlist/peer-address.ts";
 import type { GossipNode } from "../../cluster/memberlist/state.ts";
+import { RING_CODEC } from "../../cluster/ring/gossip-store.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { escapeHtml } from "../http/html.ts";
 import { type Route, route } from "../http/route.ts";
@@ -8,7 +10,7 @@ import { htmlResponse, MEMBERLIST_DOC } from "./ring-routes.ts";
 
 export interface MemberlistView {
   readonly member: { nodes(): readonly GossipNode[]; readonly healthScore: number };
-  readonly store: { keys(): readonly string[]; getCodecId(key: string): string | undefined };
+  readonly store: { keys(): readonly string[] };
 }
 
 export function memberlistRoutes({ member, store }: MemberlistView, clock: Clock): Route[] {
@@ -20,7 +22,7 @@ export function memberlistRoutes({ member, store }: MemberlistView, clock: Clock
       state,
       String(incarnation),
     ]);
-    const keys = store.keys().map((key) => [key, store.getCodecId(key) ?? ""]);
+    const keys = store.keys().map((key) => [key, RING_CODEC]);
     const now = new Date(clock.nowMs()).toISOString();
     const body =
       `<h1>Memberlist Status</h1><p>Current time: ${now}</p>` +

@@ -5,10 +5,8 @@
 
 import { Envelope } from "../../../cluster/memberlist/envelope.ts";
 import { joinOnce, joinWithRetry, rejoinPeriodically } from "../../../cluster/memberlist/join.ts";
-import { KeyValueStore } from "../../../cluster/memberlist/key-value-store.ts";
 import { GossipMember } from "../../../cluster/memberlist/member.ts";
 import { LOKI_GOSSIP_SETTINGS } from "../../../cluster/memberlist/settings.ts";
-import { GossipRingStore, ringCodec } from "../../../cluster/ring/gossip-store.ts";
 import type { Role } from "../../../config/targets.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import { StoreUnreachable, Unavailable } from "../../../model/errors.ts";
@@ -26,7 +24,7 @@ import { type LinkState, SimRpc } from "../../../sim/rpc.ts";
 import { MemoryObjectStore } from "../../../sim/store.ts";
 import { FeatureUsage } from "./feature-usage.ts";
 import type { InjectedBug } from "./injected-bugs.ts";
-import { INJECTED_BUGS, withCodecBug } from "./injected-bugs.ts";
+import { createGossipStore, INJECTED_BUGS } from "./injected-bugs.ts";
 import { CODECS } from "./padding-codecs.ts";
 import { createRuleSettings, type RuleCheck } from "./rule-check.ts";
 import { openQueryRoles, type QueryRoles } from "./sim-query-roles.ts";
@@ -294,10 +292,17 @@ export class SimCluster {
     const { host, name } = member;
     const address = `${host}:${GOSSIP_PORT}`;
     const bug = this.#bug;
-    const codec = withCodecBug(ringCodec(clock, 300_000), bug);
-    const store = new KeyValueStore([codec], NOOP_LOGGER);
+    const store = createGossipStore(
+      {
+        clock,
+        logger: NOOP_LOGGER,
+        leftTimeoutMs: 300_000,
+        broadcast: (broadcast) => gossip.broadcast(broadcast),
+      },
+      bug,
+    );
     const deps = { clock, random: this.random, logger: NOOP_LOGGER, meter: NOOP_METER };
-    const gossip = new GossipMember({
+    const gossip: GossipMember = new GossipMember({
       self: {
         name: `${name}-${member.startCount}`,
         address,
@@ -314,7 +319,6 @@ export class SimCluster {
       application: store,
       ...deps,
     });
-    store.setBroadcaster((broadcast) => gossip.broadcast(broadcast));
     const joinDeps = {
       resolveSeeds: async () => GOSSIP_SEED_ADDRESSES.filter((to) => to !== address),
       join: (addresses: readonly string[]) => gossip.join(addresses),
@@ -329,7 +333,7 @@ export class SimCluster {
       if (reached === 0) void joinWithRetry(joinDeps, () => {});
     });
     void rejoinPeriodically(joinDeps);
-    return { gossip, joined, ringStore: new GossipRingStore(store, codec, clock) };
+    return { gossip, joined, ringStore: store };
   }
 
   /** Ends the process at once. Its disk stays as the crash leaves it, unless it is lost too. */

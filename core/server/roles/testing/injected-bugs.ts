@@ -1,7 +1,7 @@
 /** Bugs that can be injected into a simulated cluster to prove that the simulation detects them. */
 
-import type { GossipCodec } from "../../../cluster/memberlist/key-value-store.ts";
 import type { RingDesc } from "../../../cluster/ring/desc.ts";
+import { GossipRingStore, type GossipStoreDeps } from "../../../cluster/ring/gossip-store.ts";
 import { DEFAULT_RING, StoredRing } from "../../../cluster/ring/ring.ts";
 import { Addressing } from "../../../cluster/rpc/addressing.ts";
 import type { PeerCall } from "../../../cluster/rpc/quorum.ts";
@@ -238,16 +238,18 @@ function shiftTimestamps(streams: readonly PushStream[], ns: bigint): PushStream
 }
 
 /** Injects the bug in the merging of gossiped ring updates. */
-export function withCodecBug(
-  codec: GossipCodec<RingDesc>,
+export function createGossipStore(
+  deps: GossipStoreDeps,
   bug: InjectedBug | undefined,
-): GossipCodec<RingDesc> {
-  if (bug !== "updates of known members are ignored") return codec;
-  return {
-    ...codec,
-    merge: (current, incoming) => {
-      const newMembers = new Map([...incoming].filter(([id]) => !current?.has(id)));
-      return codec.merge(current, newMembers);
-    },
-  };
+): GossipRingStore {
+  return bug === "updates of known members are ignored"
+    ? new ForgetfulGossipStore(deps)
+    : new GossipRingStore(deps);
+}
+
+class ForgetfulGossipStore extends GossipRingStore {
+  protected override applyChange(key: string, incoming: RingDesc): void {
+    const known = this.read(key);
+    super.applyChange(key, new Map([...incoming].filter(([id]) => !known.has(id))), {});
+  }
 }
