@@ -22,6 +22,7 @@ import type { ChunkName } from "../chunk/keys.ts";
 import { appliedRequests, BucketDeleteRequests } from "../deletes/bucket-request-store.ts";
 import { DeleteFilter, type StreamDeletes } from "../deletes/filter.ts";
 import type { ChunkStore } from "../store/chunks/chunk-store.ts";
+import { rangesOverlap } from "../tsdb/table.ts";
 import { findForeignIndex, hasTables } from "./foreign-index.ts";
 import {
   formatStreamKey,
@@ -30,7 +31,6 @@ import {
   IndexView,
   isIndexedFrom,
   type ObjectFailure,
-  overlaps,
   toChunkLocation,
 } from "./index-lookup.ts";
 import { BlockReader, UncoveredLines } from "./line-coverage.ts";
@@ -335,7 +335,7 @@ export function appliesToMark(request: DeleteRequest, { reason, markedMs }: Stor
 
 /** Whether a request has the chunk's tenant and overlaps its time. */
 export function maySelect({ tenant, startMs, endMs }: DeleteRequest, chunk: ChunkName): boolean {
-  return tenant === chunk.tenant && overlaps({ fromMs: startMs, throughMs: endMs }, chunk);
+  return tenant === chunk.tenant && rangesOverlap({ fromMs: startMs, throughMs: endMs }, chunk);
 }
 
 export async function readAppliedDeletes(

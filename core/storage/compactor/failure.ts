@@ -1,11 +1,7 @@
 /** Describes work that a pass could not do, and which other work has to wait for it. */
-import type { Tenant } from "../../model/tenant.ts";
-import { overlaps } from "../tsdb/chunk-list.ts";
 
-interface TimeRange {
-  readonly fromMs: number;
-  readonly throughMs: number;
-}
+import type { Tenant } from "../../model/tenant.ts";
+import { rangesOverlap, type TimeRange } from "../tsdb/table.ts";
 
 export interface TableFailure {
   /** The table, or the object or step if the failure belongs to no table. */
@@ -22,5 +18,5 @@ export function affects(
   data: TimeRange & { readonly tenant: string },
 ): boolean {
   const { tenant = data.tenant, range = data } = failure;
-  return tenant === data.tenant && overlaps(range, data);
+  return tenant === data.tenant && rangesOverlap(range, data);
 }

@@ -9,7 +9,14 @@ import type { ChunkName } from "../chunk/keys.ts";
 import type { ChunkLocation } from "../store/sink.ts";
 import type { IndexReader } from "../tsdb/reader.ts";
 import type { SeriesCursor } from "../tsdb/series-cursor.ts";
-import { tableDays, tableNumber, tenantMatcher, withoutTenant } from "../tsdb/table.ts";
+import {
+  rangesOverlap,
+  type TimeRange,
+  tableDays,
+  tableNumber,
+  tenantMatcher,
+  withoutTenant,
+} from "../tsdb/table.ts";
 import { type IndexDeps, listTable, withIndex } from "./index-io.ts";
 import type { KeptIndexes } from "./kept-indexes.ts";
 import { formatChunkName } from "./marks.ts";
@@ -48,11 +55,6 @@ export interface IndexFile {
   readonly isRead: boolean;
 }
 
-interface TimeRange {
-  fromMs: number;
-  throughMs: number;
-}
-
 /** A chunk that spans more days is searched for in every table. */
 export const MAX_CHUNK_SPAN_DAYS = 400;
 /**
@@ -62,7 +64,10 @@ const REQUIRED_LISTINGS = 2;
 
 /** What the index has for the streams and times of some chunks. */
 export class IndexView {
-  readonly #streams = new Map<string, TimeRange & { readonly indexed: IndexedChunk[] }>();
+  readonly #streams = new Map<
+    string,
+    { fromMs: number; throughMs: number; indexed: IndexedChunk[] }
+  >();
   readonly #byName = new Map<string, IndexedChunk>();
   /** By stream, the entries of tables that queries do not read, each with the key of its file. */
   readonly #unread = new Map<string, (TimeRange & { readonly key: string })[]>();
@@ -112,7 +117,7 @@ export class IndexView {
   findOverlapping(chunk: ChunkName): IndexedChunk[] {
     return this.#streams
       .get(formatStreamKey(chunk))!
-      .indexed.filter((other) => overlaps(other, chunk));
+      .indexed.filter((other) => rangesOverlap(other, chunk));
   }
 
   /**
@@ -122,14 +127,14 @@ export class IndexView {
   findFailure(chunk: ChunkName): ObjectFailure | undefined {
     const unread = this.#unread
       .get(formatStreamKey(chunk))
-      ?.find((other) => overlaps(other, chunk));
+      ?.find((other) => rangesOverlap(other, chunk));
     if (unread !== undefined) {
       const message =
         "queries do not read its table: correct schema_config, or run lokits compact rebuild";
       return { key: unread.key, error: new Unavailable(message) };
     }
     return this.#unreadable.find(
-      (file) => (file.tenant ?? chunk.tenant) === chunk.tenant && overlaps(file, chunk),
+      (file) => (file.tenant ?? chunk.tenant) === chunk.tenant && rangesOverlap(file, chunk),
     )?.failure;
   }
 
@@ -164,7 +169,7 @@ export class IndexView {
       const labels = withoutTenant(series.labels());
       for (const { fromMs, throughMs, checksum } of series.chunks()) {
         const chunk = { tenant, fingerprint, fromMs, throughMs, checksum, labels, tables: [table] };
-        if (!overlaps(chunk, stream)) continue;
+        if (!rangesOverlap(chunk, stream)) continue;
         if (!isRead) {
           this.#unread
             .getOrInsertComputed(formatStreamKey(chunk), () => [])
@@ -199,10 +204,6 @@ export function formatStreamKey({
   fingerprint,
 }: Pick<ChunkName, "tenant" | "fingerprint">): string {
   return `${tenant}/${fingerprint.toString(16)}`;
-}
-
-export function overlaps(a: TimeRange, b: TimeRange): boolean {
-  return a.fromMs <= b.throughMs && a.throughMs >= b.fromMs;
 }
 
 /** Returns a chunk's location. Its sizes are 0, because fetching and deleting do not need them. */

@@ -25,8 +25,7 @@ import {
 } from "../repair/index-walk.ts";
 import { openBlock, openChunk } from "../repair/open-chunk.ts";
 import { startCopy } from "../repair/rewrite-chunk.ts";
-import type { Window } from "../tsdb/chunk-list.ts";
-import { type Table, tableNamed } from "../tsdb/table.ts";
+import { rangesOverlap, type Table, type TimeRange, tableNamed } from "../tsdb/table.ts";
 import { IndexWriter } from "../tsdb/writer.ts";
 import type { IndexLocation } from "./compact-table.ts";
 import { compressIndexFile, removeIndex, uploadIndex } from "./index-io.ts";
@@ -51,7 +50,7 @@ export interface LossOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   /** Only chunks that overlap it are read. */
-  readonly window: Window;
+  readonly window: TimeRange;
   readonly dryRun: boolean;
   readonly signal: AbortSignal;
   readonly onChunkRead: (bytes: number) => void;
@@ -82,13 +81,13 @@ class LossRun {
       .map(([name, files]) => ({ table: tableNamed(schema, name)!, files }))
       .filter(({ table }) => table !== undefined && ownsTable?.(table.name) !== false);
     for (const { table, files } of tables) {
-      if (overlap(table, window)) await this.#findLost(files);
+      if (rangesOverlap(table, window)) await this.#findLost(files);
     }
     if (dryRun) return;
     // A chunk is in every table that it overlaps, also in those outside the window.
     const lost = [...this.#lost.values()];
     for (const { table, files } of tables) {
-      if (lost.some(({ ref }) => overlap(table, ref))) await this.#rewriteTable(table, files);
+      if (lost.some(({ ref }) => rangesOverlap(table, ref))) await this.#rewriteTable(table, files);
     }
     for (const chunk of lost) {
       // If only the object's header was damaged, the copy is the original again.
@@ -104,7 +103,11 @@ class LossRun {
         ({ chunks, ...stream }) =>
           chunks.flatMap((ref) => {
             const key = this.#location.chunks.formatKey({ ...stream, ref });
-            if (checked.has(key) || this.#lost.has(key) || !overlap(ref, this.#options.window))
+            if (
+              checked.has(key) ||
+              this.#lost.has(key) ||
+              !rangesOverlap(ref, this.#options.window)
+            )
               return [];
             checked.add(key);
             return { ...stream, ref, key };
@@ -158,7 +161,7 @@ class LossRun {
           const lost = this.#lost.get(chunkStore.formatKey({ tenant, fingerprint, ref }));
           if (lost === undefined) return ref;
           hasChanged = true;
-          return lost.copy !== undefined && overlap(lost.copy, table) ? lost.copy : [];
+          return lost.copy !== undefined && rangesOverlap(lost.copy, table) ? lost.copy : [];
         });
         const version = getIndexVersion(table.period);
         const writer = writers.getOrInsertComputed(tenant, () => new IndexWriter({ version }));
@@ -207,9 +210,4 @@ async function copyReadableBlocks(
     if (block !== undefined) builder.appendBlock(block);
   }
   return builder.rows === 0 ? undefined : await builder.closeAs({ ...chunk, labels });
-}
-
-/** Both ranges include their ends. */
-function overlap(one: Window, other: Window): boolean {
-  return one.fromMs <= other.throughMs && one.throughMs >= other.fromMs;
 }

@@ -5,8 +5,7 @@
 
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { periodAt, type Schema } from "../../model/schema.ts";
-import type { Table } from "../tsdb/table.ts";
-import { overlaps } from "./index-lookup.ts";
+import { rangesOverlap, type Table } from "../tsdb/table.ts";
 
 export interface OverlapPlan {
   readonly kept: ChunkRef[];
@@ -84,7 +83,7 @@ function overlapWidely(a: ChunkRef, b: ChunkRef): boolean {
 
 /** Returns the candidates that overlap a chunk. If there are many, the most similar ones win. */
 export function findNeighbours(ref: ChunkRef, candidates: readonly ChunkRef[]): ChunkRef[] {
-  const found = candidates.filter((other) => overlaps(ref, other));
+  const found = candidates.filter((other) => rangesOverlap(ref, other));
   if (found.length <= MAX_NEIGHBOURS) return found;
   const similarity = (other: ChunkRef) =>
     (sharedMs(ref, other) + 1) /

@@ -17,6 +17,7 @@ import type { Random } from "../../ports/clock.ts";
 import type { DeleteRequests, RewrittenRequest } from "../../ports/delete-requests.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { withoutPendingRepetitions } from "../deletes/missed-requests.ts";
+import { rangesOverlap } from "../tsdb/table.ts";
 import {
   type CompactAllReport,
   compactAll,
@@ -37,7 +38,6 @@ import { affects, type TableFailure } from "./failure.ts";
 import { findMissedIndex } from "./foreign-index.ts";
 import { redateMarks, redateReceipts } from "./future-dates.ts";
 import type { IndexDeps } from "./index-io.ts";
-import { overlaps } from "./index-lookup.ts";
 import {
   type ChunkMergeOptions,
   type ChunkMergeReport,
@@ -489,7 +489,7 @@ async function findTablesHoldingBack(
 ): Promise<TableFailure[]> {
   if (ranges.length === 0) return [];
   const tables = (await findUnreadTables(options)).filter((table) =>
-    ranges.some((range) => overlaps(range, table.range)),
+    ranges.some((range) => rangesOverlap(range, table.range)),
   );
   if (tables.length > 0) {
     const { folder, problem } = tables[0]!;

@@ -157,6 +157,16 @@ export function tableDays(key: string, number: number): 1 | 7 {
   return number < MIN_DAILY_TABLE_NUMBER && isBoltKey(key) ? 7 : 1;
 }
 
+/** Unix milliseconds, including both ends. */
+export interface TimeRange {
+  readonly fromMs: number;
+  readonly throughMs: number;
+}
+
+export function rangesOverlap(a: TimeRange, b: TimeRange): boolean {
+  return a.fromMs <= b.throughMs && a.throughMs >= b.fromMs;
+}
+
 /** Whether a key in a table's folder is that of an index file, of either kind. */
 export function isIndexKey(key: string): boolean {
   return /\.tsdb(\.gz)?$/.test(key) || isBoltKey(key);
