@@ -2,7 +2,7 @@
 
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
-import { handOverState, nameDeletePart } from "../../../core/storage/compactor/hand-over.ts";
+import { handOverState } from "../../../core/storage/compactor/hand-over.ts";
 import { LEASE_PREFIX } from "../../../core/storage/compactor/keys.ts";
 import { type MigrateState, ZERO_COUNTS } from "../../../core/storage/compactor/migrate.ts";
 import {
@@ -11,6 +11,7 @@ import {
   readMigrationRecord,
   writeMigrationRecord,
 } from "../../../core/storage/compactor/migration-record.ts";
+import { requestKey } from "../../../core/storage/deletes/request.ts";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { listKeys } from "../../../core/storage/store/objects/list-keys.ts";
 
@@ -41,7 +42,7 @@ export async function beginWholeMigration(options: WholeMigrationOptions) {
   if (isEmpty && !isInUse)
     processedDeletes ??= (await options.listDeletes())
       .filter(({ status }) => status === "processed")
-      .map(nameDeletePart);
+      .map(requestKey);
   let state = earlier?.job === job && !isEmpty ? earlier.state : undefined;
   const save = (fields: Partial<MigrationRecord>) =>
     writeMigrationRecord(target.objects, described, { processedDeletes, job, state, ...fields });

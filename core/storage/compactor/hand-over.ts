@@ -1,20 +1,14 @@
 /** Gives a store that replaces another one what its server needs besides the logs and the rules. */
+
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
+import { requestKey } from "../deletes/request.ts";
 import { DELETES_PREFIX, parseRequestKey } from "../deletes/request-objects.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
 import { ALERTS_PREFIX, RETENTION_CLOCK_KEY, RETENTION_POLICY_KEY } from "./keys.ts";
 
 const CONCURRENT_COPIES = 16;
-
-export function nameDeletePart({
-  tenant,
-  id,
-  part,
-}: Pick<DeleteRequest, "tenant" | "id" | "part">) {
-  return `${tenant}/${id}/${part}`;
-}
 
 /**
  * Copies the delete requests and the state of retention and alerts. Only the parts in
@@ -36,7 +30,7 @@ export async function handOverState(
     if (parsed === undefined) return false;
     const { tenant, id, name } = parsed;
     copied.add(`${tenant}/${id}`);
-    return !("part" in name) || settled.has(nameDeletePart({ tenant, id, part: name.part }));
+    return !("part" in name) || settled.has(requestKey({ tenant, id, part: name.part }));
   });
   // An alert that has resolved since an earlier run is in the target alone.
   const alerts = [await listKeys(source, ALERTS_PREFIX), await listKeys(target, ALERTS_PREFIX)];
@@ -48,5 +42,5 @@ export async function handOverState(
     else if (key.startsWith(ALERTS_PREFIX)) await target.delete(key);
   });
   return (request) =>
-    copied.has(`${request.tenant}/${request.id}`) && !settled.has(nameDeletePart(request));
+    copied.has(`${request.tenant}/${request.id}`) && !settled.has(requestKey(request));
 }

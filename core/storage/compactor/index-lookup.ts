@@ -10,9 +10,10 @@ import type { ChunkLocation } from "../store/sink.ts";
 import type { IndexReader } from "../tsdb/reader.ts";
 import type { SeriesCursor } from "../tsdb/series-cursor.ts";
 import {
+  inferTableRange,
+  MAX_CHUNK_SPAN_DAYS,
   rangesOverlap,
   type TimeRange,
-  tableDays,
   tableNumber,
   tenantMatcher,
   withoutTenant,
@@ -55,8 +56,6 @@ export interface IndexFile {
   readonly isRead: boolean;
 }
 
-/** A chunk that spans more days is searched for in every table. */
-export const MAX_CHUNK_SPAN_DAYS = 400;
 /**
  * A listing may omit an index file, so a chunk counts as unindexed only after this many listings.
  */
@@ -140,8 +139,7 @@ export class IndexView {
 
   async #addFile(file: IndexFile, tenants: ReadonlySet<Tenant>, kept?: KeptIndexes): Promise<void> {
     const { key, number, tenant, deps } = file;
-    const tableMs = tableDays(key, number) * DAY_MS;
-    const table = { fromMs: number * tableMs, throughMs: (number + 1) * tableMs - 1 };
+    const table = inferTableRange(key, number);
     const read = (reader: IndexReader) => {
       if (tenant !== undefined)
         return this.#addSeries(tenant, reader.walkAtLeast(this.#fingerprints), table, file);

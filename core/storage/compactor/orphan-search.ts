@@ -10,13 +10,13 @@ import { DAY_MS, type Schema } from "../../model/schema.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import { type ChunkName, hasStreamFolders } from "../chunk/keys.ts";
 import { readChunkName } from "../repair/chunk-name.ts";
-import { type Table, tableDays, tablesFor } from "../tsdb/table.ts";
+import { inferTableRange, MAX_CHUNK_SPAN_DAYS, type Table, tablesFor } from "../tsdb/table.ts";
 import { ChunkSet } from "./chunk-set.ts";
 import type { IndexLocation } from "./compact-table.ts";
 import type { DeleteRun } from "./delete-run.ts";
 import { affects, type TableFailure } from "./failure.ts";
 import { withIndex } from "./index-io.ts";
-import { type IndexFile, indexFiles, MAX_CHUNK_SPAN_DAYS, spannedDays } from "./index-lookup.ts";
+import { type IndexFile, indexFiles, spannedDays } from "./index-lookup.ts";
 import { MARKS_PREFIX, parseKeyTimestamp } from "./keys.ts";
 import { decodeMarks } from "./marks.ts";
 import type { ScanProgress } from "./orphan-scan-progress.ts";
@@ -127,9 +127,7 @@ class ChunkReferences {
         });
       } catch (error) {
         if (!(error instanceof Corrupt || error instanceof Unavailable)) throw error;
-        const tableMs = tableDays(key, number) * DAY_MS;
-        const range = { fromMs: number * tableMs, throughMs: (number + 1) * tableMs - 1 };
-        const failure = { table: key, error, tenant, range };
+        const failure = { table: key, error, tenant, range: inferTableRange(key, number) };
         this.#unreadable.push(failure);
         onSkipped?.(failure);
       }

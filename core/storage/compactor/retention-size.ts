@@ -9,7 +9,7 @@ import { Corrupt } from "../../model/errors.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
-import { fromFilesystemKey, parseChunkKey } from "../chunk/keys.ts";
+import { readChunkName } from "../repair/chunk-name.ts";
 import { parseListing, partitionDay } from "../store/segments/keys.ts";
 import { ChunkSet } from "./chunk-set.ts";
 import { MARKS_PREFIX, STATE_PREFIX } from "./keys.ts";
@@ -59,7 +59,7 @@ async function measureBytesByDay(
   const days = new Map<number, number>();
   let total = 0;
   for await (const { key, size } of deps.store.list("")) {
-    const name = parseChunkKey(key) ?? parseFilesystemChunkKey(key);
+    const name = readChunkName(key)?.name;
     if (name === undefined ? key.startsWith(MARKS_PREFIX) : marked.has(name)) continue;
     total += size;
     const day = name ? partitionDay(name) : findIndexDay(key);
@@ -90,13 +90,4 @@ async function readMarkedChunks(scratch: Scratch, deps: SizeCutoffDeps): Promise
     }
   }
   return marked;
-}
-
-function parseFilesystemChunkKey(key: string) {
-  try {
-    return parseChunkKey(fromFilesystemKey(key));
-  } catch (error) {
-    if (error instanceof Corrupt) return undefined;
-    throw error;
-  }
 }

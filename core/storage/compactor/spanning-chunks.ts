@@ -34,10 +34,6 @@ interface PartialChunk {
 
 const toDay = (timeMs: number) => Math.floor(timeMs / DAY_MS);
 
-export function spansDays({ fromMs, throughMs }: WrittenChunk["ref"]): boolean {
-  return toDay(fromMs) !== toDay(throughMs);
-}
-
 export class SpanningChunks {
   readonly #partial = new Map<string, PartialChunk>();
   readonly #tables = new Set<string>();

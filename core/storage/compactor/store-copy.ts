@@ -10,12 +10,18 @@ import { UNFINISHED_BACKUP_KEY } from "../repair/verify.ts";
 import { IDENTITY_PREFIX } from "../store/identity.ts";
 import { openIndexFile } from "../store/index/stored-index.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
-import { isBoltKey, isIndexKey, parseIndexKey, tableNumber } from "../tsdb/table.ts";
+import {
+  crossesMidnight,
+  isBoltKey,
+  isIndexKey,
+  parseIndexKey,
+  tableNumber,
+} from "../tsdb/table.ts";
 import type { EvidenceOptions } from "./evidence.ts";
 import { findMissedIndex } from "./foreign-index.ts";
 import { judgeMarkedChunks } from "./marked-chunks.ts";
 import { formatChunkName, type StoredMark } from "./marks.ts";
-import { type SpanningChunk, spansDays } from "./spanning-chunks.ts";
+import type { SpanningChunk } from "./spanning-chunks.ts";
 
 export interface CopyOptions extends EvidenceOptions {
   /** Called for each object that is missing, damaged or unreadable in the source. */
@@ -217,7 +223,7 @@ export class StoreCopy {
             if (!this.#writer.selectsChunk(name)) continue;
             chunks.add(name, ref);
             const { tenant, labels, fingerprint } = series;
-            if (spansDays(ref) && !isBoltKey(key))
+            if (crossesMidnight(ref) && !isBoltKey(key))
               spanning.push({ tenant, labels, fingerprint, ref, version: reader.version });
           }
       } catch (error) {

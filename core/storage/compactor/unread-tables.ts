@@ -7,13 +7,19 @@
  * tables in place and records them as adopted. A pass that reads the new entries moves them away.
  */
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
-import { DAY_MS, type Schema } from "../../model/schema.ts";
+import type { Schema } from "../../model/schema.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { readChunkName } from "../repair/chunk-name.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
 import { objectExists } from "../store/objects/visibility.ts";
-import { isIndexKey, parseIndexKey, tableDays, tableNumber, tablesFor } from "../tsdb/table.ts";
+import {
+  inferTableRange,
+  isIndexKey,
+  parseIndexKey,
+  tableNumber,
+  tablesFor,
+} from "../tsdb/table.ts";
 import type { IndexLocation } from "./compact-table.ts";
 import { listForeignIndexes } from "./foreign-index.ts";
 import { ADOPTED_PREFIX, RETIRED_PREFIX } from "./keys.ts";
@@ -153,9 +159,7 @@ function describeTable(
   { locations, schema }: IndexLayout,
 ): UnreadTable {
   const { folder, store, keys } = table;
-  const number = tableNumber(folder.slice(0, -1))!;
-  const tableMs = tableDays(keys[0]!, number) * DAY_MS;
-  const range = { fromMs: number * tableMs, throughMs: (number + 1) * tableMs - 1 };
+  const range = inferTableRange(keys[0]!, tableNumber(folder.slice(0, -1))!);
   const replacement = tablesFor(schema, range.fromMs, range.throughMs)
     .flatMap(({ name }) =>
       locations

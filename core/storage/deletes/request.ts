@@ -142,6 +142,6 @@ function split(startMs: number, endMs: number, intervalMs: number): [number, num
 }
 
 /** The key is unique because tenant IDs cannot contain slashes. */
-export function requestKey({ tenant, id, part }: DeleteRequest): string {
-  return `${tenant}/${id}/${part}`;
+export function requestKey(request: Pick<DeleteRequest, "tenant" | "id" | "part">): string {
+  return `${request.tenant}/${request.id}/${request.part}`;
 }

@@ -1,11 +1,12 @@
 /** Counts and verifies a bucket's index segments. */
+
 import { Corrupt } from "../../model/errors.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
+import type { ChunkName } from "../chunk/keys.ts";
 import { inspectSegment, listSegments, SegmentGone } from "../store/segments/files.ts";
 import { SEGMENTS_PREFIX } from "../store/segments/keys.ts";
 import type { Finding } from "./finding.ts";
-import type { ChunkId } from "./ref-table.ts";
 
 export interface SegmentUsage {
   readonly files: number;
@@ -32,7 +33,7 @@ export async function measureSegments(
 export interface CheckSegmentsOptions {
   readonly signal?: AbortSignal;
   readonly codecs: Codecs;
-  readonly chunkExists: (chunk: ChunkId) => boolean | Promise<boolean>;
+  readonly chunkExists: (chunk: ChunkName) => boolean | Promise<boolean>;
   /** Selects the segments to read and verify. The others are only counted. */
   readonly shouldVerify: (key: string) => boolean;
   readonly onFinding: (finding: Finding) => Promise<void>;

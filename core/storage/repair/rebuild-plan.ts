@@ -4,11 +4,13 @@
  * tenant that has no index or has "lost" chunks: chunks that are neither in its index nor marked
  * for deletion by the compactor.
  */
+
 import { growArray } from "../../lib/bytes/copy.ts";
 import { BadRequest, Corrupt } from "../../model/errors.ts";
 import { DAY_MS, type Schema } from "../../model/schema.ts";
 import { storedTenant } from "../../model/tenant.ts";
-import { type Table, tablesFor } from "../tsdb/table.ts";
+import type { ChunkName } from "../chunk/keys.ts";
+import { crossesMidnight, MAX_CHUNK_SPAN_DAYS, type Table, tablesFor } from "../tsdb/table.ts";
 import {
   candidateNames,
   detectNaming,
@@ -26,7 +28,7 @@ import {
   readTenantSeries,
   visitIndexFiles,
 } from "./index-walk.ts";
-import { type ChunkId, ChunkRefTable } from "./ref-table.ts";
+import { ChunkRefTable } from "./ref-table.ts";
 
 /** A table of one tenant whose index is to be written. */
 export interface RebuildJob {
@@ -59,7 +61,7 @@ class ChunkList {
     return this.#refs.count;
   }
 
-  add(id: ChunkId, naming: number, size: number): number {
+  add(id: ChunkName, naming: number, size: number): number {
     // Only the chunk's identity is needed, so its index size is left at zero.
     const row = this.#refs.add(id, { kb: 0, entries: 0 });
     if (row >= this.#namings.length) this.#namings = growArray(this.#namings);
@@ -68,7 +70,7 @@ class ChunkList {
     return row;
   }
 
-  idAt(row: number): ChunkId {
+  idAt(row: number): ChunkName {
     return this.#refs.idAt(row);
   }
 
@@ -85,7 +87,7 @@ export interface PlanOptions extends IndexFolder {
   /** Also rebuilds tables that already have an index. */
   readonly replace: boolean;
   /** Chunks that a compactor has taken out of the index and will delete. */
-  readonly marked?: AsyncIterable<ChunkId>;
+  readonly marked?: AsyncIterable<ChunkName>;
   /** Excludes marked chunks even from tables that have no index. */
   readonly withoutMarked?: boolean;
   /**
@@ -111,9 +113,6 @@ export interface RebuildPlan {
   /** Whether `tablePrefix` was used because there is neither a schema nor an existing table. */
   readonly isPrefixGuessed: boolean;
 }
-
-/** No real chunk is longer. The limit stops a bad key from spanning countless tables. */
-const MAX_CHUNK_SPAN_DAYS = 400;
 
 export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
   const listed = await listIndex(options);
@@ -272,10 +271,6 @@ async function scanExistingIndex(
     }
   });
   return { indexFiles, indexedChunks, indexedTenantTables, crossingEntries, damagedFiles };
-}
-
-function crossesMidnight({ fromMs, throughMs }: Pick<ChunkId, "fromMs" | "throughMs">): boolean {
-  return Math.floor(fromMs / DAY_MS) !== Math.floor(throughMs / DAY_MS);
 }
 
 interface TableNaming {

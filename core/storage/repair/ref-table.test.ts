@@ -1,14 +1,16 @@
 /**
  * Tests the compact hash set with which the repair tools compare an index and a listing.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { WRITTEN_MS } from "../../../fixtures/repair/small-bucket.ts";
-import { type ChunkId, ChunkRefTable } from "./ref-table.ts";
+import type { ChunkName } from "../chunk/keys.ts";
+import { ChunkRefTable } from "./ref-table.ts";
 
 test("ChunkRefTable finds exactly the added chunks after growing", () => {
   const table = new ChunkRefTable();
-  const id = (index: number): ChunkId => ({
+  const id = (index: number): ChunkName => ({
     tenant: `t${index % 3}`,
     // The moduli are distinct primes, so the IDs share field values but do not repeat within this
     // test.

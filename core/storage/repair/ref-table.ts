@@ -3,14 +3,10 @@
  * chunk gets a row number, in insertion order, and its fields are stored at that row in typed
  * arrays. A chunk takes about 60 bytes, so ten million fit in some hundreds of megabytes.
  */
+
 import { growArray } from "../../lib/bytes/copy.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
-
-/** The components of a chunk's key. */
-export interface ChunkId extends Pick<ChunkRef, "fromMs" | "throughMs" | "checksum"> {
-  readonly tenant: string;
-  readonly fingerprint: bigint;
-}
+import type { ChunkName } from "../chunk/keys.ts";
 
 const INITIAL_ROWS = 1024;
 /** The words of a row: tenant, fingerprint high and low, checksum, KiB, entries. */
@@ -44,7 +40,7 @@ export class ChunkRefTable {
    * Returns the chunk's row, which equals the previous `count` if the chunk is new. An existing row
    * keeps its size.
    */
-  add(id: ChunkId, size: Pick<ChunkRef, "kb" | "entries">): number {
+  add(id: ChunkName, size: Pick<ChunkRef, "kb" | "entries">): number {
     const tenant = this.#internTenant(id.tenant);
     const { high, low } = splitUint64(id.fingerprint);
     const slot = this.#findSlot(tenant, high, low, id);
@@ -61,13 +57,13 @@ export class ChunkRefTable {
   }
 
   /** Like `add`, but returns whether the chunk was new. */
-  addIfNew(id: ChunkId, size: Pick<ChunkRef, "kb" | "entries">): boolean {
+  addIfNew(id: ChunkName, size: Pick<ChunkRef, "kb" | "entries">): boolean {
     const nextRow = this.#count;
     return this.add(id, size) === nextRow;
   }
 
   /** Returns the chunk's row, or undefined if it was never added. */
-  find(id: ChunkId): number | undefined {
+  find(id: ChunkName): number | undefined {
     const tenant = this.#tenantNumbers.get(id.tenant);
     if (tenant === undefined) return undefined;
     const { high, low } = splitUint64(id.fingerprint);
@@ -75,7 +71,7 @@ export class ChunkRefTable {
     return existing > 0 ? existing - 1 : undefined;
   }
 
-  idAt(row: number): ChunkId {
+  idAt(row: number): ChunkName {
     const rowOffset = WORDS_PER_ROW * row;
     const fingerprint =
       (BigInt(this.#words[rowOffset + FINGERPRINT_HIGH]!) << 32n) |

@@ -10,7 +10,7 @@
 import { compareText } from "../../lib/bytes/text.ts";
 import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
-import { chunkKey } from "../chunk/keys.ts";
+import { type ChunkName, chunkKey } from "../chunk/keys.ts";
 import { DELETE_REQUESTS } from "../tsdb/table.ts";
 import { checkChunkObject } from "./check-chunk.ts";
 import { checkIndex } from "./check-index.ts";
@@ -24,7 +24,7 @@ import {
   readIndexBytes,
   visitIndexFiles,
 } from "./index-walk.ts";
-import { type ChunkId, ChunkRefTable } from "./ref-table.ts";
+import { ChunkRefTable } from "./ref-table.ts";
 import {
   isSampled,
   type ObjectCounts,
@@ -46,7 +46,7 @@ export interface VerifyOptions extends IndexFolder, ProgressOptions {
   /** The start of the first schema period, if known. */
   readonly schemaFromMs?: number | undefined;
   /** The marked chunks that have no needed lines, and so are not orphans. */
-  readonly marked?: AsyncIterable<ChunkId>;
+  readonly marked?: AsyncIterable<ChunkName>;
   /** The tables in the store that queries do not read. */
   readonly unreadTables?: readonly { readonly folder: string; readonly problem: string }[];
   readonly onFinding: (finding: Finding) => Promise<void> | void;

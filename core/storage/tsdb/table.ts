@@ -8,7 +8,7 @@
 import { compareText } from "../../lib/bytes/text.ts";
 import { type CompiledMatcher, compileMatcher } from "../../lib/labels/matcher.ts";
 import type { Labels } from "../../model/labels.ts";
-import { periodRange, type Schema, type SchemaPeriod } from "../../model/schema.ts";
+import { DAY_MS, periodRange, type Schema, type SchemaPeriod } from "../../model/schema.ts";
 
 /** In multi-tenant files each series has this label, which its fingerprint excludes. */
 export const TENANT_LABEL = "__loki_tenant__";
@@ -165,6 +165,19 @@ export interface TimeRange {
 
 export function rangesOverlap(a: TimeRange, b: TimeRange): boolean {
   return a.fromMs <= b.throughMs && a.throughMs >= b.fromMs;
+}
+
+/** No real chunk is longer. The limit stops a bad key from spanning countless tables. */
+export const MAX_CHUNK_SPAN_DAYS = 400;
+
+export function crossesMidnight({ fromMs, throughMs }: TimeRange): boolean {
+  return Math.floor(fromMs / DAY_MS) !== Math.floor(throughMs / DAY_MS);
+}
+
+/** Returns the time that a table covers, given its number and the key of one of its files. */
+export function inferTableRange(key: string, number: number): TimeRange {
+  const tableMs = tableDays(key, number) * DAY_MS;
+  return { fromMs: number * tableMs, throughMs: (number + 1) * tableMs - 1 };
 }
 
 /** Whether a key in a table's folder is that of an index file, of either kind. */
