@@ -17,8 +17,7 @@ import type { DeleteRun } from "./delete-run.ts";
 import { affects, type TableFailure } from "./failure.ts";
 import { withIndex } from "./index-io.ts";
 import { type IndexFile, indexFiles, spannedDays } from "./index-lookup.ts";
-import { MARKS_PREFIX, parseKeyTimestamp } from "./keys.ts";
-import { decodeMarks } from "./marks.ts";
+import { readMarkFiles } from "./marks.ts";
 import type { ScanProgress } from "./orphan-scan-progress.ts";
 import type { SweepOptions } from "./sweep.ts";
 
@@ -98,7 +97,13 @@ class ChunkReferences {
     const days = options.deleteRun && spannedDays(options.deleteRun.ranges);
     const files = await Array.fromAsync(indexFiles(options, days));
     const references = new ChunkReferences(files, options, scratch);
-    await addMarkedChunks(await references.#readFiles(undefined), options);
+    const shared = await references.#readFiles(undefined);
+    for await (const { marks, error } of readMarkFiles(options.objects)) {
+      // The sweep never deletes the chunks of a corrupt mark file, so deletes must treat them as
+      // orphans. Any other search fails, or it would bring removed chunks back.
+      if (error && !(error instanceof Corrupt && options.deleteRun)) throw error;
+      for (const mark of marks) shared.add(mark.fingerprint, [mark]);
+    }
     return references;
   }
 
@@ -135,24 +140,6 @@ class ChunkReferences {
     this.#chunks.set(owner, referenced);
     this.readMs += clock.ticksMs() - startMs;
     return referenced;
-  }
-}
-
-async function addMarkedChunks(
-  referenced: ChunkSet,
-  { objects, deleteRun }: OrphanSearchOptions,
-): Promise<void> {
-  for await (const { key } of objects.list(MARKS_PREFIX)) {
-    if (parseKeyTimestamp(MARKS_PREFIX, key) === undefined) continue;
-    const bytes = await objects.get(key);
-    if (bytes === undefined) continue;
-    try {
-      for (const mark of decodeMarks(bytes)) referenced.add(mark.fingerprint, [mark]);
-    } catch (error) {
-      // The sweep never deletes the chunks of a corrupt mark file, so deletes must treat them as
-      // orphans. Any other search fails, or it would bring removed chunks back.
-      if (!(error instanceof Corrupt) || deleteRun === undefined) throw error;
-    }
   }
 }
 

@@ -13,7 +13,7 @@ import { readChunkName } from "../repair/chunk-name.ts";
 import { parseListing, partitionDay } from "../store/segments/keys.ts";
 import { ChunkSet } from "./chunk-set.ts";
 import { MARKS_PREFIX, STATE_PREFIX } from "./keys.ts";
-import { decodeMarks } from "./marks.ts";
+import { readMarkFiles } from "./marks.ts";
 import { type MemoryDeps, withScratch } from "./task-memory.ts";
 
 export interface SizeCutoffDeps extends MemoryDeps {
@@ -55,7 +55,12 @@ async function measureBytesByDay(
   scratch: Scratch,
   deps: SizeCutoffDeps,
 ): Promise<{ days: Map<number, number>; total: number }> {
-  const marked = await readMarkedChunks(scratch, deps);
+  const marked = new ChunkSet(scratch);
+  for await (const { key, marks, error } of readMarkFiles(deps.store)) {
+    if (error && !(error instanceof Corrupt)) throw error;
+    if (error) deps.logger.log("error", "marks are damaged", { key, err: error.message });
+    for (const mark of marks) marked.add(mark.fingerprint, [mark]);
+  }
   const days = new Map<number, number>();
   let total = 0;
   for await (const { key, size } of deps.store.list("")) {
@@ -74,20 +79,4 @@ function findIndexDay(key: string): number | undefined {
   if (key.startsWith(STATE_PREFIX)) return parseListing([{ key, size: 0 }])[0]?.day;
   const digits = /(\d{5})\/(?:[^/]+\/)?[^/]+\.tsdb\.gz$/.exec(key)?.[1];
   return digits === undefined ? undefined : Number(digits);
-}
-
-async function readMarkedChunks(scratch: Scratch, deps: SizeCutoffDeps): Promise<ChunkSet> {
-  const { store, logger } = deps;
-  const marked = new ChunkSet(scratch);
-  for await (const { key } of store.list(MARKS_PREFIX)) {
-    const bytes = await store.get(key);
-    if (bytes === undefined) continue;
-    try {
-      for (const mark of decodeMarks(bytes)) marked.add(mark.fingerprint, [mark]);
-    } catch (error) {
-      if (!(error instanceof Corrupt)) throw error;
-      logger.log("error", "marks are damaged", { key, err: error.message });
-    }
-  }
-  return marked;
 }
