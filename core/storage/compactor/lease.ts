@@ -17,16 +17,8 @@
 
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { Unavailable } from "../../model/errors.ts";
-import type {
-  CallOptions,
-  Folders,
-  GetOptions,
-  ListOptions,
-  ObjectBytes,
-  ObjectInfo,
-  ObjectStore,
-  PutOptions,
-} from "../../ports/object-store.ts";
+import type { ObjectStore } from "../../ports/object-store.ts";
+import { overrideStore } from "../store/objects/override.ts";
 import {
   createTerm,
   deleteTermsBefore,
@@ -173,7 +165,16 @@ export class Lease {
 
   /** Wraps a store so that writes fail once the lease is lost. */
   guard(store: ObjectStore): ObjectStore {
-    return new GuardedStore(store, () => this.check());
+    return overrideStore(store, {
+      put: async (key, bytes, options) => {
+        this.check();
+        return await store.put(key, bytes, options);
+      },
+      delete: async (key, options) => {
+        this.check();
+        await store.delete(key, options);
+      },
+    });
   }
 
   /** Releases the lease before it expires, unless the leases of parts rely on its term. */
@@ -262,37 +263,4 @@ async function outlastTerm(term: Term, deps: LeaseDeps): Promise<void> {
   );
   await clock.sleep(waitMs, signal);
   signal?.throwIfAborted();
-}
-
-/** A store that calls `check` before each write. */
-class GuardedStore implements ObjectStore {
-  readonly #store: ObjectStore;
-  readonly #check: () => void;
-
-  constructor(store: ObjectStore, check: () => void) {
-    this.#store = store;
-    this.#check = check;
-  }
-
-  get(key: string, options?: GetOptions): Promise<Uint8Array | undefined> {
-    return this.#store.get(key, options);
-  }
-
-  async put(key: string, bytes: ObjectBytes, options?: PutOptions): Promise<boolean> {
-    this.#check();
-    return this.#store.put(key, bytes, options);
-  }
-
-  list(prefix: string, options?: ListOptions): AsyncIterable<ObjectInfo> {
-    return this.#store.list(prefix, options);
-  }
-
-  folders(prefix: string, options?: CallOptions): Promise<Folders> {
-    return this.#store.folders(prefix, options);
-  }
-
-  async delete(key: string, options?: CallOptions): Promise<void> {
-    this.#check();
-    return this.#store.delete(key, options);
-  }
 }

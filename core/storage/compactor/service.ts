@@ -346,27 +346,14 @@ export async function withLease(
   options: PassOptions & Pick<LeaseDeps, "holder" | "reservationMs" | "unreadableTermMs">,
   work: (options: PassOptions, lease: Lease) => Promise<void>,
 ): Promise<LeaseHolder | undefined> {
-  const { clock, logger, holder, reservationMs = 0, unreadableTermMs } = options;
   const leases: Lease[] = [];
   const reclaimers = new Map<ObjectStore, SpaceReclaimer>();
   let deletedForSpace = 0;
   try {
     for (const indexLocation of onePerStore(options.locations)) {
-      const leaseOptions = {
-        holder,
-        reservationMs,
-        ...(unreadableTermMs !== undefined && { unreadableTermMs }),
-      };
-      const deps = {
-        store: indexLocation.objects,
-        clock,
-        logger,
-        signal: options.signal,
-        ...leaseOptions,
-      };
       const reclaimer = new SpaceReclaimer(indexLocation, options);
       reclaimers.set(indexLocation.objects, reclaimer);
-      const lease = await reclaimer.acquireLease(deps);
+      const lease = await reclaimer.acquireLease({ ...options, store: indexLocation.objects });
       if (!(lease instanceof Lease)) return lease;
       leases.push(lease);
       deletedForSpace += reclaimer.deletedObjects;
