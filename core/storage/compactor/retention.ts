@@ -22,7 +22,7 @@ import type { ChunkStore } from "../store/chunks/chunk-store.ts";
 import { parseFileName, type Table, TENANT_LABEL, tenantMatcher } from "../tsdb/table.ts";
 import { type CompactOptions, compactTable, listSchemaTables } from "./compact-table.ts";
 import type { DeleteRun } from "./delete-run.ts";
-import { type ExpireResult, expireTenant } from "./expire-chunks.ts";
+import { expireTenant } from "./expire-chunks.ts";
 import type { TableFailure } from "./failure.ts";
 import {
   type IndexDeps,
@@ -90,13 +90,32 @@ export interface RetentionReport {
 }
 
 export async function applyRetention(options: RetentionOptions): Promise<RetentionReport> {
-  const run = new RetentionRun(options);
-  return await run.run();
+  return await new RetentionRun(options).run();
+}
+
+interface ListedTable {
+  readonly table: Table;
+  readonly files: TableFiles;
+  readonly tenants: readonly Tenant[];
+}
+
+/** The cutoffs to enforce, and those that would apply once the policy is confirmed. */
+interface TenantCutoffs {
+  readonly size: SizeCutoff | undefined;
+  readonly cutoffs: (tenant: Tenant) => Cutoffs;
+  readonly unconfirmedCutoffs: (tenant: Tenant) => Cutoffs | undefined;
+}
+
+interface TenantVisit extends Omit<ListedTable, "tenants"> {
+  readonly tenant: Tenant;
+  readonly scratch: Scratch;
+  /** Throws once the table has timed out. */
+  readonly checkTime: () => void;
 }
 
 class RetentionRun {
   readonly #options: RetentionOptions;
-  readonly oldest = new OldestTimestampTracker();
+  readonly #oldest = new OldestTimestampTracker();
   readonly #failures: TableFailure[] = [];
   readonly #actions = { none: 0, modified: 0, deleted: 0 };
 
@@ -108,7 +127,7 @@ class RetentionRun {
     const { retention } = this.#options;
     const listed: ListedTable[] = [];
     for (const table of await listSchemaTables(this.#options)) {
-      await this.attempt(table, async () => listed.push(await this.#list(table)));
+      await this.#attempt(table, async () => listed.push(await this.#list(table)));
     }
     const tenants = new Set(listed.flatMap((entry) => entry.tenants));
     const stateOptions = { ...this.#options, store: this.#options.objects };
@@ -126,10 +145,10 @@ class RetentionRun {
     const size = Number.isFinite(sizeCutoffMs)
       ? { limitBytes: plan.sizeBytes, cutoffMs: sizeCutoffMs }
       : undefined;
-    const tenantCutoffs = { cutoffs, unconfirmedCutoffs, size };
-    for (const [index, { table, files, tenants }] of listed.entries()) {
-      const visit = new TableVisit(this.#options, table, tenantCutoffs, this);
-      await this.attempt(table, () => visit.run(files, tenants));
+    for (const [index, entry] of listed.entries()) {
+      await this.#attempt(entry.table, () =>
+        this.#visit(entry, { cutoffs, unconfirmedCutoffs, size }),
+      );
       this.#options.onTable?.(index + 1, listed.length, "retention");
     }
     return {
@@ -138,12 +157,12 @@ class RetentionRun {
       isFirst: plan.isFirst,
       unconfirmedReductions: plan.unconfirmedReductions,
       failures: this.#failures,
-      oldestMs: await this.oldest.resolve(this.#options),
+      oldestMs: await this.#oldest.resolve(this.#options),
     };
   }
 
   /** Runs `work` and records a failure instead of throwing it. */
-  async attempt(table: Table, work: () => Promise<unknown>, tenant?: Tenant): Promise<void> {
+  async #attempt(table: Table, work: () => Promise<unknown>, tenant?: Tenant): Promise<void> {
     const { signal, logger } = this.#options;
     signal?.throwIfAborted();
     try {
@@ -181,61 +200,8 @@ class RetentionRun {
     };
   }
 
-  /** Records the result and metrics for one tenant's index. */
-  recordResult(table: Table, tenant: Tenant, expired: ExpireResult, spentMs: number): void {
-    const { meter } = this.#options;
-    this.#actions[expired.action]++;
-    this.oldest.record(tenant, expired.oldestMs);
-    const labels = { table: table.name, user: tenant };
-    const name = "loki_boltdb_shipper_retention_marker";
-    meter.count(`${name}_count_total`, expired.dropped, { table: table.name });
-    meter.count(`${name}_table_processed_total`, 1, { ...labels, action: expired.action });
-    meter.observe(`${name}_table_processed_duration_seconds`, spentMs / 1000, {
-      ...labels,
-      status: "success",
-    });
-  }
-}
-
-interface ListedTable {
-  readonly table: Table;
-  readonly files: TableFiles;
-  readonly tenants: readonly Tenant[];
-}
-
-/** The cutoffs to enforce, and those that would apply once the policy is confirmed. */
-interface TenantCutoffs {
-  readonly size: SizeCutoff | undefined;
-  readonly cutoffs: (tenant: Tenant) => Cutoffs;
-  readonly unconfirmedCutoffs: (tenant: Tenant) => Cutoffs | undefined;
-}
-
-interface VisitRecorder {
-  attempt(table: Table, work: () => Promise<unknown>, tenant: Tenant): Promise<void>;
-  readonly oldest: OldestTimestampTracker;
-  recordResult(table: Table, tenant: Tenant, expired: ExpireResult, spentMs: number): void;
-}
-
-/** Applies retention and deletes to every tenant of one table. */
-class TableVisit {
-  readonly #options: RetentionOptions;
-  readonly #table: Table;
-  readonly #cutoffs: TenantCutoffs;
-  readonly #recorder: VisitRecorder;
-
-  constructor(
-    options: RetentionOptions,
-    table: Table,
-    tenantCutoffs: TenantCutoffs,
-    recorder: VisitRecorder,
-  ) {
-    this.#options = options;
-    this.#table = table;
-    this.#cutoffs = tenantCutoffs;
-    this.#recorder = recorder;
-  }
-
-  async run(listed: TableFiles, listedTenants: readonly Tenant[]): Promise<void> {
+  /** Applies retention and deletes to every tenant of one table. */
+  async #visit({ table, files, tenants }: ListedTable, policy: TenantCutoffs): Promise<void> {
     const { clock, retention, dryRun } = this.#options;
     const startMs = clock.ticksMs();
     const checkTime = () => {
@@ -246,91 +212,99 @@ class TableVisit {
         );
       }
     };
-    let files = listed;
-    let tenants = listedTenants;
+    const mayHaveRemovals = (tenant: Tenant): boolean =>
+      this.#mayHaveRemovals(table, tenant, files, policy);
     const isCompact =
-      files.multiTenantFiles.length === 0 && [...files.tenantFiles.values()].every(isSingleFile);
-    if (!isCompact && !dryRun && tenants.some((tenant) => this.#mayHaveRemovals(tenant, files))) {
-      files = await this.#compact();
+      files.multiTenantFiles.length === 0 &&
+      [...files.tenantFiles.values()].every((keys) => keys.length === 1);
+    if (!isCompact && !dryRun && tenants.some(mayHaveRemovals)) {
+      files = await this.#compact(table);
       tenants = [...files.tenantFiles.keys()];
     }
     for (const tenant of tenants) {
       checkTime();
-      if (this.#mayHaveRemovals(tenant, files)) {
+      if (mayHaveRemovals(tenant)) {
         const work = () =>
           withScratch(this.#options, (scratch) =>
-            this.#processTenant(tenant, files, scratch, checkTime),
+            this.#processTenant({ table, tenant, files, scratch, checkTime }, policy),
           );
-        await this.#recorder.attempt(this.#table, work, tenant);
+        await this.#attempt(table, work, tenant);
       } else {
-        const { fromMs } = boundsFromFileNames(this.#table, files, tenant);
+        const { fromMs } = boundsFromFileNames(table, files, tenant);
         // The file names give no time range, so the files may have to be read later.
-        if (fromMs === -Infinity) this.#recorder.oldest.deferLookup(this.#table, files, tenant);
-        else this.#recorder.oldest.record(tenant, fromMs);
+        if (fromMs === -Infinity) this.#oldest.deferLookup(table, files, tenant);
+        else this.#oldest.record(tenant, fromMs);
       }
     }
   }
 
-  #mayHaveRemovals(tenant: Tenant, files: TableFiles): boolean {
-    const { cutoffs, unconfirmedCutoffs } = this.#cutoffs;
+  #mayHaveRemovals(
+    table: Table,
+    tenant: Tenant,
+    files: TableFiles,
+    policy: TenantCutoffs,
+  ): boolean {
+    const { cutoffs, unconfirmedCutoffs } = policy;
     const latestMs = Math.max(
       cutoffs(tenant).latestMs,
       unconfirmedCutoffs(tenant)?.latestMs ?? -Infinity,
     );
-    if (this.#table.fromMs < latestMs) return true;
+    if (table.fromMs < latestMs) return true;
     // A long chunk is also in later tables. Lines that are not compacted yet wait for the next pass.
-    const compacted = boundsFromFileNames(this.#table, { ...files, multiTenantFiles: [] }, tenant);
+    const compacted = boundsFromFileNames(table, { ...files, multiTenantFiles: [] }, tenant);
     if (Number.isFinite(compacted.fromMs) && compacted.fromMs < latestMs) return true;
-    const { fromMs, throughMs } = boundsFromFileNames(this.#table, files, tenant);
+    const { fromMs, throughMs } = boundsFromFileNames(table, files, tenant);
     return this.#options.deletes?.getFilter(tenant, fromMs, throughMs) !== undefined;
   }
 
-  async #compact(): Promise<TableFiles> {
+  async #compact(table: Table): Promise<TableFiles> {
     const { store, prefix, logger } = this.#options;
-    const options = { ...this.#options, verifyAllIndexes: false, table: this.#table.name };
+    const options = { ...this.#options, verifyAllIndexes: false, table: table.name };
     // If one tenant's file is the cause, splitting succeeds, and only that tenant fails later.
     await compactTable(options).catch(() => compactTable({ ...options, onlySplits: true }));
-    return await listTable(store, prefix, this.#table.name, logger);
+    return await listTable(store, prefix, table.name, logger);
   }
 
   async #processTenant(
-    tenant: Tenant,
-    files: TableFiles,
-    scratch: Scratch,
-    checkTime: () => void,
+    { table, tenant, files, scratch, checkTime }: TenantVisit,
+    policy: TenantCutoffs,
   ): Promise<void> {
-    const { clock } = this.#options;
-    const { cutoffs } = this.#cutoffs;
+    const options = this.#options;
+    const { clock, meter } = options;
     const startMs = clock.ticksMs();
-    const table = this.#table;
     const tenantFiles = files.tenantFiles.get(tenant) ?? [];
-    const reader = await readTenantIndex(
-      { table, tenant, multiTenantFiles: files.multiTenantFiles, tenantFiles },
-      scratch,
-      this.#options,
-    );
+    const sources = { table, tenant, multiTenantFiles: files.multiTenantFiles, tenantFiles };
+    const reader = await readTenantIndex(sources, scratch, options);
     if (reader === undefined) return;
-    const unconfirmedCutoffs = this.#cutoffs.unconfirmedCutoffs(tenant);
-    const marker = new Marker({ ...this.#options, store: this.#options.objects });
+    const unconfirmed = policy.unconfirmedCutoffs(tenant);
     const job = {
-      table,
-      tenant,
-      tenantFiles,
+      ...sources,
       reader,
       scratch,
-      cutoffs: cutoffs(tenant),
-      size: this.#cutoffs.size,
-      ...(unconfirmedCutoffs && {
-        unconfirmed: { cutoffs: unconfirmedCutoffs, removals: this.#options.withheldRemovals },
+      cutoffs: policy.cutoffs(tenant),
+      size: policy.size,
+      ...(unconfirmed && {
+        unconfirmed: { cutoffs: unconfirmed, removals: options.withheldRemovals },
       }),
     };
-    const expired = await expireTenant(job, { ...this.#options, marker, checkTime });
-    this.#recorder.recordResult(table, tenant, expired, clock.ticksMs() - startMs);
+    const marker = new Marker({ ...options, store: options.objects });
+    const { action, dropped, oldestMs } = await expireTenant(job, {
+      ...options,
+      marker,
+      checkTime,
+    });
+    this.#actions[action]++;
+    this.#oldest.record(tenant, oldestMs);
+    const labels = { table: table.name, user: tenant };
+    const name = "loki_boltdb_shipper_retention_marker";
+    const seconds = (clock.ticksMs() - startMs) / 1000;
+    meter.count(`${name}_count_total`, dropped, { table: table.name });
+    meter.count(`${name}_table_processed_total`, 1, { ...labels, action });
+    meter.observe(`${name}_table_processed_duration_seconds`, seconds, {
+      ...labels,
+      status: "success",
+    });
   }
-}
-
-function isSingleFile(files: readonly string[]): boolean {
-  return files.length === 1;
 }
 
 /**
@@ -371,9 +345,7 @@ class OldestTimestampTracker {
 
   /** Records a fully retained table whose oldest timestamp is not yet known. */
   deferLookup(table: Table, files: TableFiles, tenant: Tenant): void {
-    const existing = this.#deferredTables.get(table);
-    if (existing === undefined) this.#deferredTables.set(table, { files, tenants: [tenant] });
-    else existing.tenants.push(tenant);
+    this.#deferredTables.getOrInsert(table, { files, tenants: [] }).tenants.push(tenant);
   }
 
   /** Returns Unix milliseconds by tenant, reading index files where necessary. */
