@@ -35,6 +35,7 @@ import {
   uploadIndex,
 } from "./index-io.ts";
 import { type AddedFile, IndexMerge } from "./merge-index.ts";
+import { sumReports } from "./reports.ts";
 import { isShortOfMemory, withScratch } from "./task-memory.ts";
 import { verifyIndexes } from "./verify-indexes.ts";
 
@@ -187,16 +188,6 @@ async function mergeInRounds(table: Table, listed: TableFiles, options: TableOpt
       return { report: { ...report, tenants: mergedTenants.size }, mergedTenants };
     files = await listTable(options.store, options.prefix, table.name, options.logger);
   }
-}
-
-export function sumReports(a: CompactReport, b: CompactReport): CompactReport {
-  return {
-    tables: a.tables + b.tables,
-    tenants: a.tenants + b.tenants,
-    filesIn: a.filesIn + b.filesIn,
-    filesOut: a.filesOut + b.filesOut,
-    bytes: a.bytes + b.bytes,
-  };
 }
 
 interface TableOptions extends IndexDeps {

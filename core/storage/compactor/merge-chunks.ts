@@ -15,7 +15,12 @@ import type { ChunkLocation } from "../store/sink.ts";
 import type { StoredSeries } from "../tsdb/series-cursor.ts";
 import { ChunkReplacement } from "./chunk-replacement.ts";
 import type { TableFailure } from "./failure.ts";
-import { type ChunkJobOptions, runIndexJob, type TenantIndex } from "./index-jobs.ts";
+import {
+  type ChunkJobOptions,
+  type JobOutcome,
+  runIndexJob,
+  type TenantIndex,
+} from "./index-jobs.ts";
 import { MERGED_PREFIX } from "./keys.ts";
 import {
   type DecodedChunk,
@@ -63,21 +68,16 @@ const DECODED_COPIES = 3;
 const DECODED_MEMORY_SHARE = 1 / 6;
 const PROGRESS_MS = 10_000;
 
-/** Merges the small chunks of all old tables, and adds the counts to `report`. */
-export async function mergeColdChunks(
-  options: ChunkMergeOptions,
-  report: ChunkMergeReport,
-): Promise<void> {
-  const visit = async (index: TenantIndex) => ({
+/** Merges the small chunks of all old tables. */
+export async function mergeColdChunks(options: ChunkMergeOptions): Promise<ChunkMergeReport> {
+  const report = { chunksBefore: 0, chunksAfter: 0, duplicates: 0 };
+  const visit = async (index: TenantIndex): Promise<JobOutcome> => ({
     key: await new TenantChunkMerger(index, options).run(report),
   });
-  const job = {
-    verb: "join",
-    recordPrefix: MERGED_PREFIX,
-    afterMs: options.chunkMerge.afterMs,
-    visit,
-  };
-  report.failures.push(...(await runIndexJob(job, options)));
+  const { afterMs } = options.chunkMerge;
+  const job = { verb: "join", recordPrefix: MERGED_PREFIX, afterMs, visit };
+  const failures = await runIndexJob(job, options);
+  return { ...report, failures };
 }
 
 class TenantChunkMerger {
@@ -98,7 +98,7 @@ class TenantChunkMerger {
   }
 
   /** Returns the key of the tenant's index file after the merge. */
-  async run(report: ChunkMergeReport): Promise<string> {
+  async run(report: Omit<ChunkMergeReport, "failures">): Promise<string> {
     const { signal, dryRun, chunkMerge } = this.#options;
     const { reader, space } = this.#index;
     const maxGroupBytes = limitToShare(MAX_GROUP_BYTES, DECODED_MEMORY_SHARE, this.#options);

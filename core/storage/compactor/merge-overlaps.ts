@@ -42,18 +42,17 @@ const MAX_OPEN_NEIGHBOURS = 4;
 /** A chunk of the usual target size, with one decoded block. */
 const MAX_OPENED_BYTES = 2 << 20;
 
-/** Merges the overlapping chunks of all tables, newest first, and adds the counts to `report`. */
-export async function mergeOverlaps(
-  options: ChunkMergeOptions,
-  report: ChunkMergeReport,
-): Promise<void> {
+/** Merges the overlapping chunks of all tables, newest first. */
+export async function mergeOverlaps(options: ChunkMergeOptions): Promise<ChunkMergeReport> {
+  const report = { chunksBefore: 0, chunksAfter: 0, duplicates: 0 };
   const job = {
     verb: "deduplicate",
     recordPrefix: OVERLAPS_PREFIX,
     afterMs: undefined,
     visit: (index: TenantIndex) => mergeInIndex(index, options, report),
   };
-  report.failures.push(...(await runIndexJob(job, options)));
+  const failures = await runIndexJob(job, options);
+  return { ...report, failures };
 }
 
 /** What the streams of one index file share. */
@@ -72,7 +71,7 @@ interface IndexRun {
 async function mergeInIndex(
   index: TenantIndex,
   options: ChunkMergeOptions,
-  report: ChunkMergeReport,
+  report: Omit<ChunkMergeReport, "failures">,
 ): Promise<JobOutcome> {
   const { clock, signal, schema, dryRun, onChunksMerged } = options;
   const run: IndexRun = {

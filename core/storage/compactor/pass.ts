@@ -23,7 +23,6 @@ import {
   compactAll,
   type IndexLocation,
   listSchemaTables,
-  sumReports,
   type TableSelection,
 } from "./compact-table.ts";
 import { DeleteAudit } from "./delete-audit.ts";
@@ -38,6 +37,7 @@ import { affects, type TableFailure } from "./failure.ts";
 import { findMissedIndex } from "./foreign-index.ts";
 import { redateMarks, redateReceipts } from "./future-dates.ts";
 import type { IndexDeps } from "./index-io.ts";
+import type { ChunkJobOptions } from "./index-jobs.ts";
 import {
   type ChunkMergeOptions,
   type ChunkMergeReport,
@@ -52,6 +52,7 @@ import {
   recompressColdChunks,
 } from "./recompress.ts";
 import { RemovalStats } from "./removal-stats.ts";
+import { type Summable, sumReports } from "./reports.ts";
 import { restoreChunks } from "./restore-chunks.ts";
 import {
   applyRetention,
@@ -141,35 +142,21 @@ const ORPHAN_SCAN_MS = 120_000;
 export async function runPass(passOptions: PassOptions): Promise<PassReport> {
   const maintenance = new SegmentMaintenance();
   const options = { ...withSharedListings(passOptions), onMerged: maintenance.onMerged };
-  const updateSegments = () =>
-    maintenance.run(options, { graceMs: 0, merges: true, catchUpDays: 0 });
-  if (options.dryRun) {
-    const compaction = await runCompaction(options);
-    const retention = await runRetention(options);
-    const joined = await runChunkMerge(options);
-    const overlaps = await runOverlapMerge(options);
-    const packed = await runRecompression(options);
-    const segments = await updateSegments();
-    return { compaction, retention, joined, overlaps, packed, sweep: undefined, segments };
-  }
-  await deleteSkipFiles(options);
-  const { count: orphans } = await runOrphanScan(options, options.clock.ticksMs() + ORPHAN_SCAN_MS);
+  const { dryRun, clock } = options;
+  if (!dryRun) await deleteSkipFiles(options);
+  const scan = dryRun ? undefined : await runOrphanScan(options, clock.ticksMs() + ORPHAN_SCAN_MS);
   const [compaction, retention] = await withSweepOnFullStore(options, async () => {
     return [await runCompaction(options), await runRetention(options)] as const;
   });
-  const joined = await runChunkMerge(options);
-  const overlaps = await runOverlapMerge(options);
-  const packed = await runRecompression(options);
-  const sweep = await runSweep(options);
   return {
     compaction,
     retention,
-    joined,
-    overlaps,
-    packed,
-    sweep,
-    orphans,
-    segments: await updateSegments(),
+    joined: await runChunkMerge(options),
+    overlaps: await runOverlapMerge(options),
+    packed: await runRecompression(options),
+    sweep: dryRun ? undefined : await runSweep(options),
+    ...(scan && { orphans: scan.count }),
+    segments: await maintenance.run(options, { graceMs: 0, merges: true, catchUpDays: 0 }),
   };
 }
 
@@ -183,7 +170,7 @@ export async function withSweepOnFullStore<T>(
   try {
     return await work();
   } catch (error) {
-    if (!isStoreFull(error)) throw error;
+    if (!isStoreFull(error) || options.dryRun) throw error;
     const { chunksDeleted } = await runSweep(options);
     options.logger.log("warn", "store is full, only the sweep was done", { chunksDeleted });
     throw error;
@@ -206,7 +193,7 @@ export async function runCompaction(options: PassOptions): Promise<CompactAllRep
       rest.verifyAllIndexes ? await addUnknownTableFailures(report, indexLocation) : report,
     );
   }
-  const report = reports.reduce(sumCompactions);
+  const report = reports.reduce(sumReports);
   const status = report.failures.length === 0 ? "success" : "failure";
   meter.count(`${name}_total`, 1, { status });
   if (status === "success") {
@@ -326,7 +313,7 @@ export async function runChunkMerge(
 ): Promise<ChunkMergeReport | undefined> {
   const { chunkMerge } = options;
   if (chunkMerge === undefined || chunkMerge.afterMs === 0) return undefined;
-  return await mergeInLocations(mergeColdChunks, { ...options, chunkMerge, untilMs });
+  return await rewriteInLocations(mergeColdChunks, { ...options, chunkMerge, untilMs });
 }
 
 /** Merges overlapping chunks in every location, until `untilMs` on the monotonic clock. */
@@ -338,23 +325,21 @@ export async function runOverlapMerge(
   if (!chunkMerge?.mergesOverlaps) return undefined;
   // The newest lines come first, so that a long history does not delay them.
   const locations = options.locations.toReversed();
-  return await mergeInLocations(mergeOverlaps, { ...options, chunkMerge, untilMs }, locations);
+  return await rewriteInLocations(mergeOverlaps, { ...options, chunkMerge, untilMs }, locations);
 }
 
-async function mergeInLocations(
-  merge: (options: ChunkMergeOptions, report: ChunkMergeReport) => Promise<void>,
-  options: PassOptions & Pick<ChunkMergeOptions, "chunkMerge" | "untilMs">,
+/** Runs a job that replaces chunks in each location, and adds up the reports. */
+async function rewriteInLocations<Options extends PassOptions, Report extends Summable<Report>>(
+  rewrite: (options: Options & ChunkJobOptions) => Promise<Report>,
+  options: Options,
   order = options.locations,
-): Promise<ChunkMergeReport> {
-  const { locations, logger } = options;
-  const hasUnfinishedDelete = await hasUnfinishedDeletes({
-    store: locations.at(-1)!.objects,
-    logger,
-  });
-  const report: ChunkMergeReport = { chunksBefore: 0, chunksAfter: 0, duplicates: 0, failures: [] };
+): Promise<Report> {
+  const store = options.locations.at(-1)!.objects;
+  const hasUnfinishedDelete = await hasUnfinishedDeletes({ ...options, store });
+  const reports: Report[] = [];
   for (const indexLocation of order.map(useSharedListing))
-    await merge({ ...options, ...indexLocation, hasUnfinishedDelete }, report);
-  return report;
+    reports.push(await rewrite({ ...options, ...indexLocation, hasUnfinishedDelete }));
+  return reports.reduce(sumReports);
 }
 
 /**
@@ -363,29 +348,11 @@ async function mergeInLocations(
  */
 export async function runRecompression(
   options: PassOptions,
-  untilMs?: number,
+  untilMs = Infinity,
 ): Promise<RecompressReport | undefined> {
-  const { recompression, locations, onMerged: _, ...rest } = options;
+  const { recompression } = options;
   if (recompression === undefined || recompression.afterMs === 0) return undefined;
-  const until = untilMs === undefined ? {} : { untilMs };
-  const sum = { chunks: 0, kb: 0, packed: 0, bytesBefore: 0, bytesAfter: 0 };
-  const failures: TableFailure[] = [];
-  const hasUnfinishedDelete = await hasUnfinishedDeletes({
-    store: locations.at(-1)!.objects,
-    logger: rest.logger,
-  });
-  for (const indexLocation of locations.map(useSharedListing)) {
-    const report = await recompressColdChunks({
-      ...rest,
-      ...indexLocation,
-      ...until,
-      recompression,
-      hasUnfinishedDelete,
-    });
-    failures.push(...report.failures);
-    for (const name of Object.keys(sum) as (keyof typeof sum)[]) sum[name] += report[name];
-  }
-  return { ...sum, failures };
+  return await rewriteInLocations(recompressColdChunks, { ...options, recompression, untilMs });
 }
 
 /** Sweeps every store, and completes the delete requests that waited for it. */
@@ -421,14 +388,7 @@ export async function runSweep(options: PassOptions): Promise<SweepReport> {
     await runRetention(options, repeated);
   }
   await completeDeletes(audit.passedRequests, options, [...swept]);
-  return reports.reduce((a, b) => ({
-    markFiles: a.markFiles + b.markFiles,
-    left: a.left + b.left,
-    chunksDeleted: a.chunksDeleted + b.chunksDeleted,
-    chunksNamed: a.chunksNamed + b.chunksNamed,
-    chunksRestored: a.chunksRestored + b.chunksRestored,
-    failures: [...a.failures, ...b.failures],
-  }));
+  return reports.reduce(sumReports);
 }
 
 async function redateAllMarks(options: PassOptions): Promise<void> {
@@ -582,10 +542,6 @@ async function addUnknownTableFailures(
     ...report,
     failures: [...report.failures, ...(await verifyUnknownTables(schemaTables, options))],
   };
-}
-
-function sumCompactions(a: CompactAllReport, b: CompactAllReport): CompactAllReport {
-  return { ...sumReports(a, b), failures: [...a.failures, ...b.failures] };
 }
 
 function sumRetentions(a: RetentionReport, b: RetentionReport): RetentionReport {
