@@ -36,7 +36,7 @@ import {
 import { BlockReader, UncoveredLines } from "./line-coverage.ts";
 import { readMarkFiles, type StoredMark } from "./marks.ts";
 import { type PolicyInForceDeps, readPolicyInForce } from "./retention-policy.ts";
-import { limitToShare, reserveForTask, withTaskMemory } from "./task-memory.ts";
+import { limitToShare, withReservation } from "./task-memory.ts";
 
 export interface EvidenceOptions extends IndexLookupOptions, PolicyInForceDeps {
   readonly chunks: ChunkStore;
@@ -125,13 +125,8 @@ export class Evidence {
         ...Map.groupBy(sorted.slice(first, first + CHUNKS_PER_ROUND), formatStreamKey).values(),
       ];
       const judgements: Judgement[] = [];
-      await withTaskMemory(options, async (memory) => {
-        await reserveForTask(
-          memory,
-          Math.min(maxBytes, streams.length * BYTES_PER_STREAM),
-          "marked chunks",
-          options,
-        );
+      const bytes = Math.min(maxBytes, streams.length * BYTES_PER_STREAM);
+      await withReservation(bytes, "marked chunks", options, async () => {
         await mapConcurrent(streams, concurrency, async (stream) => {
           const cache: ChunkCache = new Map();
           for (const mark of stream) {

@@ -28,7 +28,7 @@ import {
   hasDuplicateEntries,
   mergeChunks,
 } from "./merge-entries.ts";
-import { limitToShare, reserveForTask, withTaskMemory } from "./task-memory.ts";
+import { limitToShare, withReservation } from "./task-memory.ts";
 
 export interface ChunkMergeSettings {
   /** The minimum time since the end of a table; 0 disables joining. */
@@ -115,15 +115,10 @@ class TenantChunkMerger {
           report.chunksBefore += group.length;
           continue;
         }
-        await withTaskMemory(this.#options, async (memory) => {
-          await reserveForTask(
-            memory,
-            DECODED_COPIES * totalDecodedBytes(group),
-            "joining chunks",
-            this.#options,
-          );
-          await this.#mergeGroup(series, group);
-        });
+        const bytes = DECODED_COPIES * totalDecodedBytes(group);
+        await withReservation(bytes, "joining chunks", this.#options, () =>
+          this.#mergeGroup(series, group),
+        );
       }
     };
     await forEachConcurrent(reader.storedSeries(), visit, {

@@ -9,6 +9,7 @@
  */
 
 import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
+import { once } from "../../lib/concurrency/once.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { labelsEqual } from "../../lib/labels/labels.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
@@ -32,7 +33,7 @@ import {
   type OverlapPlan,
   planOverlaps,
 } from "./overlap-plan.ts";
-import { limitToShare, reserveForTask, withTaskMemory } from "./task-memory.ts";
+import { createTaskMemory, limitToShare, reserveForTask } from "./task-memory.ts";
 
 const CONCURRENT_STREAMS = 16;
 const MAX_STREAMS_BYTES = 64 << 20;
@@ -97,10 +98,8 @@ async function mergeInIndex(
   await forEachConcurrent(
     planStreams(),
     ({ series, plan, bytes }) =>
-      withTaskMemory(options, async (memory) => {
-        let reserved: Promise<void> | undefined;
-        const reserve = () =>
-          (reserved ??= reserveForTask(memory, bytes, "overlapping chunks", options));
+      createTaskMemory(options).use(async (memory) => {
+        const reserve = once(() => reserveForTask(memory, bytes, "overlapping chunks", options));
         await new StreamMerger(series, run, reserve).run(plan);
         onChunksMerged?.(index.table.name, run.replacement.originalCount);
       }),

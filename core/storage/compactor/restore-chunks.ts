@@ -14,7 +14,7 @@ import { CREATED, listMarkKeys, Marker, type StoredMark } from "./marks.ts";
 import { addToIndex, type OrphanIndexingOptions } from "./orphan-indexing.ts";
 import { tablesForChunk } from "./orphan-search.ts";
 import type { RestoreResult } from "./sweep.ts";
-import { limitToShare, reserveForTask, withTaskMemory } from "./task-memory.ts";
+import { limitToShare, withReservation } from "./task-memory.ts";
 
 export interface RestoreOptions extends OrphanIndexingOptions {
   readonly ignoresOrphans?: boolean;
@@ -42,10 +42,9 @@ export async function restoreChunks(
           `the chunk is marked for deletion, but has lines that no indexed chunk has, and ${obstacle}; check the index's path_prefix, or run lokits compact rebuild`,
         );
       }
-      const entry = await withTaskMemory(options, async (memory) => {
-        await reserveForTask(memory, bytesPerChunk, "a chunk to restore", options);
-        return await prepareEntry(mark, evidence, options);
-      });
+      const entry = await withReservation(bytesPerChunk, "a chunk to restore", options, () =>
+        prepareEntry(mark, evidence, options),
+      );
       if (entry !== undefined) entries.push(entry);
     } catch (error) {
       failures.push(evidence.toFailure(mark, error));

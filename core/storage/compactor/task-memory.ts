@@ -45,12 +45,17 @@ export function createTaskMemory({ memory }: MemoryDeps): MemoryReservation {
   return memory?.createReservation() ?? unlimitedMemory();
 }
 
-/** Runs a task, and then releases the memory that it has reserved. */
-export function withTaskMemory<T>(
+/** Reserves `bytes` as `reserveForTask` does, runs a task, and then releases them. */
+export function withReservation<T>(
+  bytes: number,
+  subject: string,
   deps: MemoryDeps,
-  task: (memory: MemoryReservation) => Promise<T>,
+  task: () => Promise<T>,
 ): Promise<T> {
-  return createTaskMemory(deps).use(task);
+  return createTaskMemory(deps).use(async (memory) => {
+    await reserveForTask(memory, bytes, subject, deps);
+    return await task();
+  });
 }
 
 /** Work on an index fills about six buffers at a time. */
