@@ -18,6 +18,7 @@ import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import { type Meter, NOOP_METER } from "../../../core/ports/meter.ts";
+import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import type { GenerationLookup } from "../../../core/query/frontend/cache-generation.ts";
 import type { Route } from "../../../core/server/http/route.ts";
 import { deleteRoutes } from "../../../core/server/routes/delete-routes.ts";
@@ -130,14 +131,13 @@ export async function openPausedDeletes(settings: AppSettings, logger: Logger): 
     logger.log("warn", "compactor.delete_request_store cannot be opened", { store, err });
     return settings.storage.stores.at(-1)!;
   });
-  const requests = new BucketDeleteRequests({
-    objects: failFastStore(objects),
-    clock: runtime.clock,
-    logger,
-  });
-  const filters = new PausedDeletes(
-    createActiveDeletes(settings, requests, { logger, meter: NOOP_METER }),
-  );
+  const requests = createBucketRequests(objects, logger);
+  const active = createActiveDeletes(settings, requests, { logger, meter: NOOP_METER });
+  return withoutCompactor(new PausedDeletes(active));
+}
+
+/** Returns the deletes of a process that hides deleted lines, but accepts no requests. */
+export function withoutCompactor(filters: DeleteFilters): Deletes {
   return {
     requests: undefined,
     routes: [],
@@ -211,13 +211,13 @@ export async function openBucketRequests(
   settings: AppSettings,
   logger: Logger,
 ): Promise<BucketDeleteRequests> {
-  const { objects } = await resolveDeleteRequestStore(settings);
+  return createBucketRequests((await resolveDeleteRequestStore(settings)).objects, logger);
+}
+
+function createBucketRequests(store: ObjectStore, logger: Logger): BucketDeleteRequests {
   // Failing fast reports an outage to the API client, and the compactor retries in its next run.
-  return new BucketDeleteRequests({
-    objects: failFastStore(objects),
-    clock: runtime.clock,
-    logger,
-  });
+  const objects = failFastStore(store);
+  return new BucketDeleteRequests({ objects, clock: runtime.clock, logger });
 }
 
 /**

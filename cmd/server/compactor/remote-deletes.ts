@@ -5,6 +5,8 @@
  */
 
 import type { Config } from "../../../core/config/config.ts";
+import { onceSuccessful } from "../../../core/lib/concurrency/once.ts";
+import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { GenerationLookup } from "../../../core/query/frontend/cache-generation.ts";
@@ -15,7 +17,8 @@ import {
   createHttpCompactorTransport,
 } from "../../../core/server/grpc/compactor/compactor-client.ts";
 import type { Metrics } from "../../../core/server/telemetry/metrics.ts";
-import { FilteredSource } from "../../../core/storage/deletes/filtered-source.ts";
+import { ActiveDeletes } from "../../../core/storage/deletes/active-deletes.ts";
+import { requestKey, ZERO_COUNTS } from "../../../core/storage/deletes/request.ts";
 import { systemFetch } from "../../platform/network.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { getClusterAuth } from "../auth/cluster-auth.ts";
@@ -26,8 +29,10 @@ import {
   type Deletes,
   openBucketRequests,
   openPausedDeletes,
+  resolveDeleteRequestStore,
+  withoutCompactor,
 } from "./deletes.ts";
-import { openStoredFilters } from "./read-only-deletes.ts";
+import { readLokiDeleteRequests } from "./loki-deletes.ts";
 
 /** Returns undefined if no compactor address is configured. */
 async function openCompactorClient(
@@ -67,21 +72,54 @@ export async function openRemoteDeletes(
   deps: { readonly logger: Logger; readonly metrics: Metrics; readonly signal: AbortSignal },
 ): Promise<Deletes> {
   const { config } = settings.loaded;
-  const base = { requests: undefined, routes: [], close: async () => {} };
   if (!config.bool("compactor.retention_enabled"))
     return await openPausedDeletes(settings, deps.logger);
   const { logger, metrics: meter } = deps;
-  let stored: Awaited<ReturnType<typeof openStoredFilters>> | undefined;
-  const openStored = async () => (stored ??= await openStoredFilters(settings, { logger, meter }));
+  const openStored = onceSuccessful(() => openStoredFilters(settings, { logger, meter }));
   const filters =
     (await openCompactorClient(config, deps, openStored)) ??
     createActiveDeletes(settings, await openBucketRequests(settings, logger), { logger, meter });
-  return {
-    ...base,
-    filters,
-    withoutDeletedLines: (source) => new FilteredSource(source, filters),
-    generation: (tenants) => filters.generation(tenants),
+  return withGeneration(filters);
+}
+
+/** A read-only server reads Loki's requests where they are, because an import would write. */
+export async function openReadOnlyDeletes(
+  settings: AppSettings,
+  telemetry: { readonly logger: Logger; readonly meter: Meter },
+): Promise<Deletes> {
+  return withGeneration(await openStoredFilters(settings, telemetry));
+}
+
+function withGeneration(filters: NonNullable<Deletes["filters"]>): Deletes {
+  return { ...withoutCompactor(filters), filters, generation: (ids) => filters.generation(ids) };
+}
+
+/** Returns the filters of the requests that lokits and Loki have stored. It writes nothing. */
+async function openStoredFilters(
+  settings: AppSettings,
+  telemetry: { readonly logger: Logger; readonly meter: Meter },
+): Promise<ActiveDeletes> {
+  const { clock } = runtime;
+  const { objects } = await resolveDeleteRequestStore(settings);
+  const own = await openBucketRequests(settings, telemetry.logger);
+  // A processed request must outlast cached index files, but Loki does not record when it finished.
+  const lastPendingMs = new Map<string, number>();
+  const withReceipt = (request: DeleteRequest): DeleteRequest => {
+    const key = requestKey(request);
+    if (request.status === "received") {
+      lastPendingMs.set(key, clock.nowMs());
+      return request;
+    }
+    return { ...request, receipt: { ...ZERO_COUNTS, processedMs: lastPendingMs.get(key) ?? 0 } };
   };
+  const requests = {
+    list: async () => [
+      ...(await own.list()),
+      ...((await readLokiDeleteRequests(settings, objects)) ?? []).map(withReceipt),
+    ],
+    listUnreadable: () => own.listUnreadable(),
+  };
+  return new ActiveDeletes({ ...telemetry, requests, limits: settings.limits, clock });
 }
 
 /**

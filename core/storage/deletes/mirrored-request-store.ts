@@ -24,6 +24,7 @@ import {
   findUnreadable,
   type RequestState,
 } from "./bucket-request-store.ts";
+import { ZERO_COUNTS } from "./request.ts";
 
 export interface MirroredRequestStoreDeps {
   readonly local: DeleteRequestList;
@@ -224,9 +225,6 @@ export class MirroredDeleteRequests implements DeleteRequests {
     this.#deps.logger.log("warn", message, { err });
   }
 }
-
-/** The counts used for a processed part whose receipt is corrupt. */
-const ZERO_COUNTS = { linesMatched: 0, linesRemoved: 0, chunksRemoved: 0, chunksRewritten: 0 };
 
 function requestKey({ tenant, id }: { readonly tenant: Tenant; readonly id: string }): string {
   return `${tenant}/${id}`;

@@ -145,3 +145,11 @@ function split(startMs: number, endMs: number, intervalMs: number): [number, num
 export function requestKey(request: Pick<DeleteRequest, "tenant" | "id" | "part">): string {
   return `${request.tenant}/${request.id}/${request.part}`;
 }
+
+/** The counts of a processed part whose receipt is corrupt or was never written. */
+export const ZERO_COUNTS = {
+  linesMatched: 0,
+  linesRemoved: 0,
+  chunksRemoved: 0,
+  chunksRewritten: 0,
+};
