@@ -114,6 +114,7 @@ export class MsgpackReader {
         return String(key);
       },
       maxMapLength: MAX_FIELDS,
+      maxDepth: 2 * MAX_FIELDS,
     });
     let next: IteratorResult<unknown>;
     try {
