@@ -10,7 +10,7 @@ import type { QueryService, Warn } from "../../ports/query-service.ts";
 import { setAuditDetails } from "./audit-log.ts";
 import { DownstreamError } from "./errors.ts";
 import { type Form, readForm } from "./form.ts";
-import type { RouteCall } from "./route.ts";
+import { type Handler, type Route, type RouteCall, type RouteDoc, route } from "./route.ts";
 import { translateSearchParameter } from "./search-parameter.ts";
 import type { HttpSettings, Services } from "./services.ts";
 import { resolveTenants, TENANT_HEADER } from "./tenant.ts";
@@ -48,7 +48,20 @@ export interface ReadRouteDeps {
   readonly settings: HttpSettings;
 }
 
-export async function parseReadRequest(
+export type ReadHandler = (readRequest: ReadRequest, call: RouteCall) => Promise<Response>;
+
+/** Creates a route that takes its parameters by GET or POST, and formats errors as Loki's do. */
+export function readRoute(
+  deps: ReadRouteDeps,
+  path: string,
+  handler: ReadHandler,
+  doc: RouteDoc,
+): Route {
+  const handle: Handler = async (call) => await handler(await parseReadRequest(deps, call), call);
+  return route(["GET", "POST"], path, handle, { errorsEndWithNewline: false, ...doc });
+}
+
+async function parseReadRequest(
   { getQueryService, services, settings }: ReadRouteDeps,
   call: RouteCall,
 ): Promise<ReadRequest> {

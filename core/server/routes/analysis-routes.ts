@@ -3,8 +3,8 @@ import type { AnalysisKind, AnalyzedRange } from "../../ports/analysis.ts";
 import type { Form } from "../http/form.ts";
 import { parseTime, withParameterName } from "../http/params.ts";
 import type { QueryTracker } from "../http/query-tracker.ts";
-import type { ReadRouteDeps } from "../http/read-request.ts";
-import { type Route, route } from "../http/route.ts";
+import { type ReadRouteDeps, readRoute } from "../http/read-request.ts";
+import type { Route } from "../http/route.ts";
 import {
   BOUNDS,
   jsonResponseDoc,
@@ -18,16 +18,16 @@ import { createWholeRangeHandler } from "./count-routes.ts";
 
 export function analysisRoutes(deps: ReadRouteDeps, tracker: Pick<QueryTracker, "run">): Route[] {
   const createHandler = (parseKind: (form: Form) => AnalysisKind) =>
-    createWholeRangeHandler(deps, tracker, ({ form, tenants, service }, lines) => {
+    createWholeRangeHandler(tracker, ({ form, tenants, service }, lines) => {
       const request = { ...lines, ...parseKind(form) };
       return (warn, signal) => service.analyze(tenants, request, { warn, signal });
     });
 
   const outliers = createHandler((form) => ({ kind: "outliers", baseline: parseBaseline(form) }));
 
-  const sharedDoc = { errorsEndWithNewline: false, ...READ_GROUP, isExtension: true } as const;
+  const sharedDoc = { ...READ_GROUP, isExtension: true } as const;
   return [
-    route(["GET", "POST"], "/loki/api/v1/outliers", outliers, {
+    readRoute(deps, "/loki/api/v1/outliers", outliers, {
       ...sharedDoc,
       summary: "The field values and patterns that set a time range, or a filter's matches, apart.",
       parameters: [
@@ -48,8 +48,8 @@ export function analysisRoutes(deps: ReadRouteDeps, tracker: Pick<QueryTracker, 
         ...QUERY_ERROR_DOCS,
       },
     }),
-    route(
-      ["GET", "POST"],
+    readRoute(
+      deps,
       "/loki/api/v1/cost",
       createHandler(() => ({ kind: "cost" })),
       {

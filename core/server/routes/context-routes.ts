@@ -4,9 +4,9 @@ import { parseQuery } from "../../logql/syntax/parse.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { resultBytes } from "../../model/result.ts";
 import { parseContextSize, parseLineTimestamp } from "../http/params.ts";
-import { parseReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
+import { type ReadRequest, type ReadRouteDeps, readRoute } from "../http/read-request.ts";
 import { chargeUntilSent } from "../http/responses.ts";
-import { type Route, type RouteCall, route } from "../http/route.ts";
+import type { Route, RouteCall } from "../http/route.ts";
 import {
   CONTEXT_PARAMETERS,
   jsonResponseDoc,
@@ -29,8 +29,7 @@ const LINE_HASH = parameter(
 const DEFAULT_CONTEXT_LINES = 10;
 
 export function contextRoutes(deps: ReadRouteDeps): Route[] {
-  async function handleContext(call: RouteCall): Promise<Response> {
-    const readRequest = await parseReadRequest(deps, call);
+  async function handleContext(readRequest: ReadRequest, call: RouteCall): Promise<Response> {
     const { form, tenants } = readRequest;
     const expr = parseQuery(form.get("query"));
     if (expr.kind !== "log") throw new BadRequest("only log selector is supported");
@@ -57,8 +56,7 @@ export function contextRoutes(deps: ReadRouteDeps): Route[] {
   }
 
   return [
-    route(["GET", "POST"], "/loki/api/v1/context", handleContext, {
-      errorsEndWithNewline: false,
+    readRoute(deps, "/loki/api/v1/context", handleContext, {
       ...READ_GROUP,
       isExtension: true,
       summary: "The lines around a line, in its own stream.",

@@ -13,8 +13,13 @@ import { mergeTenantLimits } from "../../query/engine/multi-tenant.ts";
 import { MAX_COUNTED_FIELDS } from "../../query/engine/operators/tallies.ts";
 import { parseBounds, parseLimit, parseLinesRequest } from "../http/params.ts";
 import type { QueryTracker } from "../http/query-tracker.ts";
-import { parseReadRequest, type ReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
-import { type Handler, type Route, route } from "../http/route.ts";
+import {
+  type ReadHandler,
+  type ReadRequest,
+  type ReadRouteDeps,
+  readRoute,
+} from "../http/read-request.ts";
+import type { Route } from "../http/route.ts";
 import {
   BOUNDS,
   jsonResponseDoc,
@@ -45,15 +50,13 @@ type Lines = { readonly query: string } & ReturnType<typeof parseBounds>;
 
 /** Creates the handler of a route that computes one result from all lines of a log query. */
 export function createWholeRangeHandler(
-  deps: ReadRouteDeps,
   tracker: Pick<QueryTracker, "run">,
   prepare: (
     read: ReadRequest,
     lines: Lines,
   ) => (warn: Warn, signal: AbortSignal) => Promise<unknown>,
-): Handler {
-  return async (call) => {
-    const readRequest = await parseReadRequest(deps, call);
+): ReadHandler {
+  return async (readRequest, call) => {
     const { form, now, tenants } = readRequest;
     const lines = { query: form.get("query"), ...parseBounds(form, now) };
     const run = prepare(readRequest, lines);
@@ -68,7 +71,7 @@ export function createWholeRangeHandler(
 
 export function countRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[] {
   const createHandler = (parseCountParams: (readRequest: ReadRequest) => CountKind) =>
-    createWholeRangeHandler(deps, tracker, (readRequest, lines) => (warn, signal) => {
+    createWholeRangeHandler(tracker, (readRequest, lines) => (warn, signal) => {
       const { service, tenants, now } = readRequest;
       const limits = mergeTenantLimits(
         tenants.map((tenant) => deps.services.limits.forTenant(tenant)),
@@ -97,9 +100,9 @@ export function countRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
     return { kind: "top_values", field: requireLabelName("field", form.get("field")), limit };
   });
 
-  const sharedDoc = { errorsEndWithNewline: false, ...READ_GROUP, isExtension: true } as const;
+  const sharedDoc = { ...READ_GROUP, isExtension: true } as const;
   return [
-    route(["GET", "POST"], "/loki/api/v1/line_counts", lineCounts, {
+    readRoute(deps, "/loki/api/v1/line_counts", lineCounts, {
       ...sharedDoc,
       summary: "Lines of a log query by time step, level and one label.",
       parameters: [
@@ -117,7 +120,7 @@ export function countRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
         ...QUERY_ERROR_DOCS,
       },
     }),
-    route(["GET", "POST"], "/loki/api/v1/field_counts", fieldCounts, {
+    readRoute(deps, "/loki/api/v1/field_counts", fieldCounts, {
       ...sharedDoc,
       summary: "Labels and fields of all lines of a log query, with line counts.",
       parameters: [QUERY, ...BOUNDS, STRICT],
@@ -129,7 +132,7 @@ export function countRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
         ...QUERY_ERROR_DOCS,
       },
     }),
-    route(["GET", "POST"], "/loki/api/v1/top_values", topValues, {
+    readRoute(deps, "/loki/api/v1/top_values", topValues, {
       ...sharedDoc,
       summary: "The most frequent values of a label or field in all lines of a log query.",
       parameters: [

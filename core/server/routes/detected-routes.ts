@@ -17,8 +17,8 @@ import type { RangeRequest } from "../../ports/query-service.ts";
 import type { Form } from "../http/form.ts";
 import { jsonListResponse } from "../http/list-response.ts";
 import { parseBounds, parseLimit, parseStep } from "../http/params.ts";
-import { parseReadRequest, type ReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
-import { type Route, type RouteCall, route } from "../http/route.ts";
+import { type ReadRequest, type ReadRouteDeps, readRoute } from "../http/read-request.ts";
+import type { Route, RouteCall } from "../http/route.ts";
 import {
   BOUNDS,
   jsonResponseDoc,
@@ -46,8 +46,7 @@ const DEFAULT_FIELD_LIMIT = 1000;
 export function detectedRoutes(deps: ReadRouteDeps): Route[] {
   const { services } = deps;
 
-  async function handleLabels(call: RouteCall): Promise<Response> {
-    const readRequest = await parseReadRequest(deps, call);
+  async function handleLabels(readRequest: ReadRequest): Promise<Response> {
     const text = readRequest.form.get("query");
     const matchers = text === "" ? [] : parseSelector(text, { checked: true });
     const groups = matchers.length === 0 ? [] : [matchers];
@@ -89,8 +88,7 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
     });
   }
 
-  async function handleFields(call: RouteCall): Promise<Response> {
-    const readRequest = await parseReadRequest(deps, call);
+  async function handleFields(readRequest: ReadRequest): Promise<Response> {
     const limit = parseFieldLimit(readRequest.form);
     const { fields, warnings } = await detectFields(readRequest, limit);
     const items = [...fields.values()].sort((a, b) => compareText(a.label, b.label));
@@ -98,8 +96,7 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
     return resultResponse(toGoJson(body), warnings);
   }
 
-  async function handleFieldValues(call: RouteCall): Promise<Response> {
-    const readRequest = await parseReadRequest(deps, call);
+  async function handleFieldValues(readRequest: ReadRequest, call: RouteCall): Promise<Response> {
     const limit = parseFieldLimit(readRequest.form);
     const name = call.params["name"]!;
     const { fields, warnings } = await detectFields(readRequest, 1, name);
@@ -111,10 +108,8 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
     return jsonListResponse(body, call.request, services.responseMemory);
   }
 
-  const methods = ["GET", "POST"] as const;
   return [
-    route(methods, "/loki/api/v1/detected_labels", handleLabels, {
-      errorsEndWithNewline: false,
+    readRoute(deps, "/loki/api/v1/detected_labels", handleLabels, {
       ...METADATA_GROUP,
       summary: "Labels and how many values each has.",
       parameters: [OPTIONAL_SELECTOR, ...BOUNDS],
@@ -125,8 +120,7 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
         ),
       },
     }),
-    route(methods, "/loki/api/v1/detected_fields", handleFields, {
-      errorsEndWithNewline: false,
+    readRoute(deps, "/loki/api/v1/detected_fields", handleFields, {
       ...METADATA_GROUP,
       summary: "Fields of lines and their types, from the newest lines of a query.",
       parameters: [QUERY, ...BOUNDS, LINE_LIMIT, FIELD_LIMIT],
@@ -138,8 +132,7 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
         ...QUERY_ERROR_DOCS,
       },
     }),
-    route(methods, "/loki/api/v1/detected_field/:name/values", handleFieldValues, {
-      errorsEndWithNewline: false,
+    readRoute(deps, "/loki/api/v1/detected_field/:name/values", handleFieldValues, {
       ...METADATA_GROUP,
       summary: "Values of a field, from the newest lines of a query.",
       parameters: [NAME, QUERY, ...BOUNDS, LINE_LIMIT, FIELD_LIMIT],

@@ -9,8 +9,8 @@ import { textResponse } from "../http/errors.ts";
 import type { Form } from "../http/form.ts";
 import { getLabelPolicy } from "../http/label-policy.ts";
 import { parseInstantRequest, parseRangeRequest } from "../http/params.ts";
-import { parseReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
-import { type Route, type RouteCall, route } from "../http/route.ts";
+import { type ReadRequest, type ReadRouteDeps, readRoute } from "../http/read-request.ts";
+import type { Route, RouteCall } from "../http/route.ts";
 import {
   parameter,
   QUERY_ERROR_DOCS,
@@ -38,8 +38,7 @@ const FORMAT = parameter("format", "Output format: JSON or readable text.", {
 });
 
 export function explainRoutes(deps: ReadRouteDeps): Route[] {
-  async function explain(call: RouteCall): Promise<Response> {
-    const readRequest = await parseReadRequest(deps, call);
+  async function explain(readRequest: ReadRequest, call: RouteCall): Promise<Response> {
     const { form, tenants, now } = readRequest;
     // A `time` parameter makes it an instant query.
     const request =
@@ -56,8 +55,7 @@ export function explainRoutes(deps: ReadRouteDeps): Route[] {
   }
 
   return [
-    route(["GET", "POST"], "/loki/api/v1/explain", explain, {
-      errorsEndWithNewline: false,
+    readRoute(deps, "/loki/api/v1/explain", explain, {
       ...READ_GROUP,
       isExtension: true,
       summary: "Explains a query: an instant query if `time` is set, otherwise a range query.",

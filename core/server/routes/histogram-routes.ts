@@ -9,13 +9,12 @@ import { countLevelsByStep, type LevelStep } from "../http/level-counts.ts";
 import { NDJSON_TYPE, ndjsonResponse } from "../http/ndjson.ts";
 import { parseLinesRequest } from "../http/params.ts";
 import type { QueryTracker } from "../http/query-tracker.ts";
-import { parseReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
-import { type Route, type RouteCall, route } from "../http/route.ts";
+import { type ReadRequest, type ReadRouteDeps, readRoute } from "../http/read-request.ts";
+import type { Route, RouteCall } from "../http/route.ts";
 import { BOUNDS, QUERY, QUERY_ERROR_DOCS, READ_GROUP, STEP } from "../http/route-docs.ts";
 
 export function histogramRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[] {
-  async function histogram(call: RouteCall): Promise<Response> {
-    const readRequest = await parseReadRequest(deps, call);
+  async function histogram(readRequest: ReadRequest, call: RouteCall): Promise<Response> {
     const { tenants, form, now } = readRequest;
     const { query, start, end, stepMs } = parseLinesRequest(form, now);
     const request: LinesRequest = {
@@ -41,8 +40,7 @@ export function histogramRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Rou
   }
 
   return [
-    route(["GET", "POST"], "/loki/api/v1/histogram", histogram, {
-      errorsEndWithNewline: false,
+    readRoute(deps, "/loki/api/v1/histogram", histogram, {
       ...READ_GROUP,
       isExtension: true,
       summary: "Lines of a log query by level and step of time, newest first, as they are counted.",

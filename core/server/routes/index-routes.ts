@@ -8,8 +8,8 @@ import { BadRequest } from "../../model/errors.ts";
 import { NS_PER_MS } from "../../model/time.ts";
 import type { DigestWindows, QueryOutput, VolumeRequest } from "../../ports/query-service.ts";
 import { parseBounds, parseStep, parseVolumeLimit } from "../http/params.ts";
-import { parseReadRequest, type ReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
-import { type ParameterDoc, type Route, type RouteCall, route } from "../http/route.ts";
+import { type ReadRequest, type ReadRouteDeps, readRoute } from "../http/read-request.ts";
+import type { ParameterDoc, Route } from "../http/route.ts";
 import {
   BOUNDS,
   jsonResponseDoc,
@@ -40,8 +40,7 @@ const VOLUME_PARAMETERS: readonly ParameterDoc[] = [
 export function indexRoutes(deps: ReadRouteDeps): Route[] {
   const { services } = deps;
 
-  async function handleStats(call: RouteCall): Promise<Response> {
-    const readRequest = await parseReadRequest(deps, call);
+  async function handleStats(readRequest: ReadRequest): Promise<Response> {
     const { form, now } = readRequest;
     const matchers = parseSelector(form.get("query"), { checked: true });
     const windows = parseDigestWindows(form.get("digests"));
@@ -57,8 +56,10 @@ export function indexRoutes(deps: ReadRouteDeps): Route[] {
     );
   }
 
-  async function handleVolume(call: RouteCall, kind: "instant" | "range"): Promise<Response> {
-    const readRequest = await parseReadRequest(deps, call);
+  async function handleVolume(
+    readRequest: ReadRequest,
+    kind: "instant" | "range",
+  ): Promise<Response> {
     if (!readRequest.tenants.every((tenant) => services.limits.forTenant(tenant).volumeEnabled)) {
       throw new BadRequest("not found", { status: 404 });
     }
@@ -74,10 +75,8 @@ export function indexRoutes(deps: ReadRouteDeps): Route[] {
     return createQueryResponse(emptyMatrixToVector(response));
   }
 
-  const methods = ["GET", "POST"] as const;
   return [
-    route(methods, "/loki/api/v1/index/stats", handleStats, {
-      errorsEndWithNewline: false,
+    readRoute(deps, "/loki/api/v1/index/stats", handleStats, {
       ...METADATA_GROUP,
       summary: "Index statistics for a selector.",
       parameters: [SELECTOR, ...BOUNDS, STRICT],
@@ -88,8 +87,7 @@ export function indexRoutes(deps: ReadRouteDeps): Route[] {
         ),
       },
     }),
-    route(methods, "/loki/api/v1/index/volume", (call) => handleVolume(call, "instant"), {
-      errorsEndWithNewline: false,
+    readRoute(deps, "/loki/api/v1/index/volume", (read) => handleVolume(read, "instant"), {
       ...METADATA_GROUP,
       summary: "Log volume in bytes by label, largest first.",
       parameters: [SELECTOR, ...BOUNDS, ...VOLUME_PARAMETERS, STRICT],
@@ -98,8 +96,7 @@ export function indexRoutes(deps: ReadRouteDeps): Route[] {
         404: textResponseDoc("`volume_enabled` is false."),
       },
     }),
-    route(methods, "/loki/api/v1/index/volume_range", (call) => handleVolume(call, "range"), {
-      errorsEndWithNewline: false,
+    readRoute(deps, "/loki/api/v1/index/volume_range", (read) => handleVolume(read, "range"), {
       ...METADATA_GROUP,
       summary: "Bytes by labels at each step.",
       parameters: [SELECTOR, ...BOUNDS, ...VOLUME_PARAMETERS, STEP, STRICT],

@@ -9,12 +9,13 @@ import { LabelJsonCache } from "../http/label-json-cache.ts";
 import { jsonListResponse } from "../http/list-response.ts";
 import { parseBounds } from "../http/params.ts";
 import {
-  parseReadRequest,
+  type ReadHandler,
   type ReadRequest,
   type ReadRouteDeps,
+  readRoute,
   type WithWarnings,
 } from "../http/read-request.ts";
-import { type Route, type RouteCall, route } from "../http/route.ts";
+import type { Route, RouteCall } from "../http/route.ts";
 import {
   BOUNDS,
   jsonResponseDoc,
@@ -50,16 +51,14 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
   const jsonCache = new LabelJsonCache();
   const memory = deps.services.responseMemory;
 
-  async function queryLabelNames(call: RouteCall): Promise<LabelList> {
-    const readRequest = await parseReadRequest(deps, call);
+  async function queryLabelNames(readRequest: ReadRequest): Promise<LabelList> {
     const request = parseSelectorRequest(readRequest);
     return readRequest.executeWithWarnings((warn, signal) =>
       readRequest.service.labelNames(readRequest.tenants, { ...request, warn }, signal),
     );
   }
 
-  async function queryLabelValues(call: RouteCall): Promise<LabelList> {
-    const readRequest = await parseReadRequest(deps, call);
+  async function queryLabelValues(readRequest: ReadRequest, call: RouteCall): Promise<LabelList> {
     const request = parseSelectorRequest(readRequest, { checked: true });
     const name = call.params["name"]!;
     return readRequest.executeWithWarnings((warn, signal) =>
@@ -67,8 +66,7 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
     );
   }
 
-  async function handleSeries(call: RouteCall): Promise<Response> {
-    const readRequest = await parseReadRequest(deps, call);
+  async function handleSeries(readRequest: ReadRequest, call: RouteCall): Promise<Response> {
     const { form, now } = readRequest;
     const shards = form.all("shards");
     const request = {
@@ -98,15 +96,15 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
     return jsonListResponse(body, call.request, memory);
   }
 
-  const methods = ["GET", "POST"] as const;
-  const handleNames = async (call: RouteCall) => listResponse(call, await queryLabelNames(call));
-  const handleValues = async (call: RouteCall) => listResponse(call, await queryLabelValues(call));
-  const handleLegacyNames = async (call: RouteCall) =>
-    legacyResponse(call, await queryLabelNames(call));
-  const handleLegacyValues = async (call: RouteCall) =>
-    legacyResponse(call, await queryLabelValues(call));
+  const handleNames: ReadHandler = async (read, call) =>
+    listResponse(call, await queryLabelNames(read));
+  const handleValues: ReadHandler = async (read, call) =>
+    listResponse(call, await queryLabelValues(read, call));
+  const handleLegacyNames: ReadHandler = async (read, call) =>
+    legacyResponse(call, await queryLabelNames(read));
+  const handleLegacyValues: ReadHandler = async (read, call) =>
+    legacyResponse(call, await queryLabelValues(read, call));
   const namesDoc = {
-    errorsEndWithNewline: false,
     ...METADATA_GROUP,
     summary: "Names of labels.",
     parameters: LABEL_PARAMETERS,
@@ -120,30 +118,30 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
   const seriesDoc = { ...namesDoc, summary: "Label sets of streams." };
   const legacyDoc = { ...LEGACY_GROUP, responses: { 200: LEGACY_RESPONSE_DOC } };
   return [
-    route(methods, "/loki/api/v1/labels", handleNames, namesDoc),
-    route(methods, "/loki/api/v1/label", handleNames, {
+    readRoute(deps, "/loki/api/v1/labels", handleNames, namesDoc),
+    readRoute(deps, "/loki/api/v1/label", handleNames, {
       ...namesDoc,
       deprecated: "use /loki/api/v1/labels",
     }),
-    route(methods, "/loki/api/v1/label/:name/values", handleValues, valuesDoc),
-    route(methods, "/loki/api/v1/series", handleSeries, {
+    readRoute(deps, "/loki/api/v1/label/:name/values", handleValues, valuesDoc),
+    readRoute(deps, "/loki/api/v1/series", handleSeries, {
       ...seriesDoc,
       parameters: [MATCH, ...BOUNDS, STRICT],
       responses: {
         200: jsonResponseDoc("Label sets, unordered.", '{"status":"success","data":[{"app":"x"}]}'),
       },
     }),
-    route(methods, "/api/prom/label", handleLegacyNames, {
+    readRoute(deps, "/api/prom/label", handleLegacyNames, {
       ...namesDoc,
       ...legacyDoc,
       deprecated: "use /loki/api/v1/labels",
     }),
-    route(methods, "/api/prom/label/:name/values", handleLegacyValues, {
+    readRoute(deps, "/api/prom/label/:name/values", handleLegacyValues, {
       ...valuesDoc,
       ...legacyDoc,
       deprecated: "use /loki/api/v1/label/{name}/values",
     }),
-    route(methods, "/api/prom/series", handleSeries, {
+    readRoute(deps, "/api/prom/series", handleSeries, {
       ...seriesDoc,
       ...LEGACY_GROUP,
       parameters: [MATCH, ...BOUNDS],

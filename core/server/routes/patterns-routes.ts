@@ -7,8 +7,8 @@ import { NS_PER_MS, nsToMs } from "../../model/time.ts";
 import type { PatternRequest, PatternSeries, PatternSource } from "../../ports/patterns.ts";
 import { getLabelPolicy } from "../http/label-policy.ts";
 import { parseStep, parseUnorderedBounds } from "../http/params.ts";
-import { parseReadRequest, type ReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
-import { type Route, type RouteCall, route } from "../http/route.ts";
+import { type ReadRequest, type ReadRouteDeps, readRoute } from "../http/read-request.ts";
+import type { Route, RouteCall } from "../http/route.ts";
 import {
   BOUNDS,
   jsonResponseDoc,
@@ -21,8 +21,7 @@ import { resultResponse } from "../http/warnings.ts";
 
 /** Without a source, pattern detection is disabled and the route responds 404. */
 export function patternsRoutes(deps: ReadRouteDeps, source: PatternSource | undefined): Route[] {
-  async function patterns(call: RouteCall): Promise<Response> {
-    const readRequest = await parseReadRequest(deps, call);
+  async function patterns(readRequest: ReadRequest, call: RouteCall): Promise<Response> {
     if (source === undefined) throw new BadRequest("not found", { status: 404 });
     const request = { ...parsePatternRequest(readRequest), policy: getLabelPolicy(call.request) };
     const { result, warnings } = await readRequest.executeWithWarnings(async (warn, signal) => {
@@ -37,8 +36,7 @@ export function patternsRoutes(deps: ReadRouteDeps, source: PatternSource | unde
   }
 
   return [
-    route(["GET", "POST"], "/loki/api/v1/patterns", patterns, {
-      errorsEndWithNewline: false,
+    readRoute(deps, "/loki/api/v1/patterns", patterns, {
       ...READ_GROUP,
       summary: "Log patterns and their counts at each step.",
       parameters: [SELECTOR, ...BOUNDS, STEP],

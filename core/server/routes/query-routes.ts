@@ -25,9 +25,9 @@ import {
 import { parseQueryHints } from "../http/query-hints.ts";
 import { type QueryInfo, summarizeOutput } from "../http/query-log.ts";
 import type { QueryTracker } from "../http/query-tracker.ts";
-import { parseReadRequest, type ReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
+import { type ReadRequest, type ReadRouteDeps, readRoute } from "../http/read-request.ts";
 import { bytesResponse, chargeUntilSent, chunkedResponse, JSON_TYPE } from "../http/responses.ts";
-import { type Route, type RouteCall, route } from "../http/route.ts";
+import type { Route, RouteCall } from "../http/route.ts";
 import {
   CONTEXT_PARAMETERS,
   DIRECTION,
@@ -108,8 +108,7 @@ export function queryRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
     return chargeUntilSent(response, call.request, memory, bytes);
   }
 
-  async function handleLegacy(call: RouteCall): Promise<Response> {
-    const readRequest = await parseReadRequest(deps, call);
+  async function handleLegacy(readRequest: ReadRequest, call: RouteCall): Promise<Response> {
     const request = parseRangeRequest(readRequest.form, readRequest.now);
     const regexp = readRequest.form.get("regexp");
     const text = regexp === "" ? request.query : `${request.query} |~ ${quote(regexp)}`;
@@ -144,14 +143,12 @@ export function queryRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
     return await linesResponse(lines, { ...options, onCancel: lines.cancel });
   }
 
-  async function handleRange(call: RouteCall): Promise<Response> {
-    const readRequest = await parseReadRequest(deps, call);
+  async function handleRange(readRequest: ReadRequest, call: RouteCall): Promise<Response> {
     if (readRequest.form.get("stream") === "true") return await handleStreaming(call, readRequest);
     return await runQuery(call, readRequest, parseRangeRequest(readRequest.form, readRequest.now));
   }
 
-  async function handleInstant(call: RouteCall): Promise<Response> {
-    const readRequest = await parseReadRequest(deps, call);
+  async function handleInstant(readRequest: ReadRequest, call: RouteCall): Promise<Response> {
     return await runQuery(
       call,
       readRequest,
@@ -159,10 +156,8 @@ export function queryRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
     );
   }
 
-  const methods = ["GET", "POST"] as const;
   return [
-    route(methods, "/loki/api/v1/query_range", handleRange, {
-      errorsEndWithNewline: false,
+    readRoute(deps, "/loki/api/v1/query_range", handleRange, {
       ...READ_GROUP,
       summary: "Range query: lines, or metric values at each step.",
       parameters: [...RANGE, SEARCH, STRICT, CURSOR, STREAM, ...CONTEXT_PARAMETERS],
@@ -174,8 +169,7 @@ export function queryRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
         ...QUERY_ERROR_DOCS,
       },
     }),
-    route(methods, "/loki/api/v1/query", handleInstant, {
-      errorsEndWithNewline: false,
+    readRoute(deps, "/loki/api/v1/query", handleInstant, {
       ...READ_GROUP,
       summary: "Instant query.",
       parameters: [QUERY, TIME, LIMIT, DIRECTION, STRICT],
@@ -187,8 +181,7 @@ export function queryRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
         ...QUERY_ERROR_DOCS,
       },
     }),
-    route(methods, "/api/prom/query", handleLegacy, {
-      errorsEndWithNewline: false,
+    readRoute(deps, "/api/prom/query", handleLegacy, {
       ...LEGACY_GROUP,
       summary: "Log query over a time range.",
       parameters: [...RANGE, REGEXP, STRICT],

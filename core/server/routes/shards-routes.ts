@@ -9,8 +9,8 @@ import { collectSelectors } from "../../logql/syntax/visit.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { IndexStats } from "../../ports/query-service.ts";
 import { parseBounds } from "../http/params.ts";
-import { parseReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
-import { type Route, type RouteCall, route } from "../http/route.ts";
+import { type ReadRequest, type ReadRouteDeps, readRoute } from "../http/read-request.ts";
+import type { Route } from "../http/route.ts";
 import { BOUNDS, jsonResponseDoc, METADATA_GROUP, parameter, QUERY } from "../http/route-docs.ts";
 import { resultResponse } from "../http/warnings.ts";
 
@@ -29,8 +29,7 @@ const MAX_SHARDS = 1 << 16;
 const FINGERPRINT_COUNT = 2n ** 64n;
 
 export function shardsRoutes(deps: ReadRouteDeps): Route[] {
-  async function handleShards(call: RouteCall): Promise<Response> {
-    const readRequest = await parseReadRequest(deps, call);
+  async function handleShards(readRequest: ReadRequest): Promise<Response> {
     const { form, tenants, now } = readRequest;
     const target = parseTargetBytes(form.get("targetBytesPerShard"));
     // Loki's frontends also send metric queries here. Only the first selector is used.
@@ -44,8 +43,7 @@ export function shardsRoutes(deps: ReadRouteDeps): Route[] {
   }
 
   return [
-    route(["GET", "POST"], "/loki/api/v1/index/shards", handleShards, {
-      errorsEndWithNewline: false,
+    readRoute(deps, "/loki/api/v1/index/shards", handleShards, {
       ...METADATA_GROUP,
       summary: "Fingerprint ranges of a target size.",
       parameters: [QUERY, ...BOUNDS, TARGET_BYTES_PARAMETER],
