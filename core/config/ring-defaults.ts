@@ -10,24 +10,8 @@ import type { Config } from "./config.ts";
 import { KEYS, keysBelow } from "./keys.ts";
 import type { Value } from "./value.ts";
 
-/** Maps the keys of `common.ring` to a ring's own key names. A ring may lack some of them. */
-type RingKeyNames = Readonly<Record<string, string>>;
-
-const STANDARD_KEY_NAMES: RingKeyNames = {
-  heartbeat_period: "heartbeat_period",
-  heartbeat_timeout: "heartbeat_timeout",
-  tokens_file_path: "tokens_file_path",
-  zone_awareness_enabled: "zone_awareness_enabled",
-  instance_id: "instance_id",
-  instance_interface_names: "instance_interface_names",
-  instance_port: "instance_port",
-  instance_addr: "instance_addr",
-  instance_availability_zone: "instance_availability_zone",
-  instance_enable_ipv6: "instance_enable_ipv6",
-};
-
-/** The ingester's ring has different key names. */
-const INGESTER_KEY_NAMES: RingKeyNames = {
+/** The keys that rings share, with the names that they have in the ingester's ring. */
+const INGESTER_KEY_NAMES: Readonly<Record<string, string>> = {
   heartbeat_period: "heartbeat_period",
   heartbeat_timeout: "ring.heartbeat_timeout",
   tokens_file_path: "tokens_file_path",
@@ -38,35 +22,23 @@ const INGESTER_KEY_NAMES: RingKeyNames = {
   instance_addr: "address",
   instance_availability_zone: "availability_zone",
   instance_enable_ipv6: "enable_inet6",
+  kvstore: "ring.kvstore",
 };
 
-/**
- * Where a ring's settings are: the path of its block, the path of its KV store block, and its key
- * names.
- */
-interface RingConfigPaths {
-  readonly path: string;
-  readonly kvstore: string;
-  readonly names: RingKeyNames;
-}
-
-const COMMON_RING = standardRing("common.ring");
-const INGESTER_RING: RingConfigPaths = {
-  path: "ingester.lifecycler",
-  kvstore: "ingester.lifecycler.ring.kvstore",
-  names: INGESTER_KEY_NAMES,
-};
+const COMMON_RING = "common.ring";
+const INGESTER_RING = "ingester.lifecycler";
 const OTHER_RINGS = [
   "distributor.ring",
   "ruler.ring",
   "query_scheduler.scheduler_ring",
   "compactor.compactor_ring",
   "index_gateway.ring",
-].map(standardRing);
+];
 const RINGS = [INGESTER_RING, ...OTHER_RINGS];
 
-function standardRing(path: string): RingConfigPaths {
-  return { path, kvstore: `${path}.kvstore`, names: STANDARD_KEY_NAMES };
+/** Returns the path that a key of `common.ring` has in a ring's block. The ring may lack it. */
+export function ringKeyPath(block: string, key: string): string {
+  return `${block}.${block === INGESTER_RING ? INGESTER_KEY_NAMES[key] : key}`;
 }
 
 /**
@@ -77,32 +49,30 @@ export function deriveRingSettings(
   config: Config,
   set: (path: string, value: Value) => void,
 ): void {
-  const copyRing = (source: RingConfigPaths, target: RingConfigPaths): void => {
-    for (const { path } of keysBelow(source.kvstore)) {
+  const copyRing = (source: string, target: string): void => {
+    const kvstore = ringKeyPath(source, "kvstore");
+    for (const { path } of keysBelow(kvstore)) {
       // Do not copy the default KV prefix, because each component has its own default.
-      const name = path.slice(source.kvstore.length);
+      const name = path.slice(kvstore.length);
       if (name !== ".prefix" || !config.isDefault(path))
-        copyValueIfKeysExist(target.kvstore + name, path);
+        copyValueIfKeysExist(ringKeyPath(target, "kvstore") + name, path);
     }
-    for (const [name, sourceKey] of Object.entries(source.names)) {
-      const path = target.names[name];
-      if (path !== undefined)
-        copyValueIfKeysExist(`${target.path}.${path}`, `${source.path}.${sourceKey}`);
-    }
+    for (const key of Object.keys(INGESTER_KEY_NAMES))
+      copyValueIfKeysExist(ringKeyPath(target, key), ringKeyPath(source, key));
   };
   const copyValueIfKeysExist = (path: string, source: string): void => {
     const value = KEYS.has(path) && KEYS.has(source) ? config.value(source) : undefined;
     if (value !== undefined) set(path, value);
   };
 
-  const hasCommonRing = !config.isDefaultBelow(COMMON_RING.path);
+  const hasCommonRing = !config.isDefaultBelow(COMMON_RING);
   if (hasCommonRing) for (const ring of RINGS) copyRing(COMMON_RING, ring);
   const hasSeeds = config.list("memberlist.join_members").length > 0;
-  if (hasSeeds && config.isDefaultBelow(COMMON_RING.kvstore)) {
-    for (const { kvstore } of RINGS) set(`${kvstore}.store`, "memberlist");
+  if (hasSeeds && config.isDefaultBelow(`${COMMON_RING}.kvstore`)) {
+    for (const ring of RINGS) set(`${ringKeyPath(ring, "kvstore")}.store`, "memberlist");
   } else if (!hasCommonRing) {
-    const unconfiguredRings = OTHER_RINGS.filter(({ path }) => config.isDefaultBelow(path));
-    if (!config.isDefaultBelow(INGESTER_RING.path))
+    const unconfiguredRings = OTHER_RINGS.filter((ring) => config.isDefaultBelow(ring));
+    if (!config.isDefaultBelow(INGESTER_RING))
       for (const ring of unconfiguredRings) copyRing(INGESTER_RING, ring);
   }
   deriveInstanceAddresses(config, set);
@@ -116,12 +86,10 @@ function deriveInstanceAddresses(config: Config, set: (path: string, value: Valu
   const inheritsAddress = address !== "" && config.isDefault("common.ring.instance_addr");
   const inheritsInterfaces =
     interfaces.length > 0 && config.isDefault("common.ring.instance_interface_names");
-  for (const { path, names } of RINGS) {
-    const addressPath = names["instance_addr"];
-    const interfacesPath = names["instance_interface_names"];
-    if (inheritsAddress && KEYS.has(`${path}.${addressPath}`))
-      set(`${path}.${addressPath}`, address);
-    if (inheritsInterfaces) set(`${path}.${interfacesPath}`, interfaces);
+  for (const ring of RINGS) {
+    const addressPath = ringKeyPath(ring, "instance_addr");
+    if (inheritsAddress && KEYS.has(addressPath)) set(addressPath, address);
+    if (inheritsInterfaces) set(ringKeyPath(ring, "instance_interface_names"), interfaces);
   }
   if (address !== "") set("memberlist.advertise_addr", address);
   if (interfaces.length > 0) set("frontend.instance_interface_names", interfaces);

@@ -7,6 +7,7 @@
 import { DEFAULT_LIFECYCLER, type LifecyclerSettings } from "../../cluster/ring/lifecycler.ts";
 import { DEFAULT_RING, type RingSettings } from "../../cluster/ring/ring.ts";
 import type { Config } from "../../config/config.ts";
+import { ringKeyPath } from "../../config/ring-defaults.ts";
 import { type Role, rolesOf } from "../../config/targets.ts";
 import { splitList } from "../../lib/text/split-list.ts";
 import { RING_KEYS, type RingName } from "../../ports/ring.ts";
@@ -24,17 +25,6 @@ const CONFIG_BLOCKS: Readonly<Record<RingName, string>> = {
   ruler: "ruler.ring",
   "pattern-ingester": "ingester.lifecycler",
   querier: "ingester.lifecycler",
-};
-
-/** The number of heartbeat timeouts after which an unhealthy member is removed from each ring. */
-const TIMEOUTS_UNTIL_FORGOTTEN: Readonly<Record<Exclude<RingName, "ingester">, number>> = {
-  distributor: 10,
-  "query-scheduler": 10,
-  "index-gateway": 10,
-  compactor: 10,
-  ruler: 2,
-  "pattern-ingester": 2,
-  querier: 2,
 };
 
 export interface RingConfig {
@@ -94,8 +84,7 @@ export function ringKey(config: Config, name: RingName): string {
 }
 
 function kvstorePath(name: RingName): string {
-  const block = CONFIG_BLOCKS[name];
-  return block === CONFIG_BLOCKS.ingester ? `${block}.ring.kvstore` : `${block}.kvstore`;
+  return ringKeyPath(CONFIG_BLOCKS[name], "kvstore");
 }
 
 /** Whether a process with these roles can work alone, because it both ingests and queries. */
@@ -117,133 +106,96 @@ export function findRingStoreProblem(config: Config): string | undefined {
 }
 
 export function ringConfig(config: Config, name: RingName): RingConfig {
-  if (name === "pattern-ingester") return readPatternRing(config);
-  if (name === "querier") return readQuerierRing(config);
-  return name === "ingester" ? readIngesterRing(config) : readStandardRing(config, name);
-}
-
-/**
- * The pattern ingester ring reuses the ingester ring's store and member identity. Its tokens are
- * not persisted across restarts.
- */
-function readPatternRing(config: Config): RingConfig {
-  const name = "pattern-ingester";
-  const {
-    store,
-    self,
-    lifecycler,
-    lookup: { heartbeatTimeoutMs },
-  } = readIngesterRing(config);
+  const path = (key: string): string => ringKeyPath(CONFIG_BLOCKS[name], key);
+  const own = readOwnSettings(config, name);
+  const heartbeatTimeoutMs = own.lookup?.heartbeatTimeoutMs ?? config.ms(path("heartbeat_timeout"));
+  const hasZones = name !== "distributor" && name !== "ruler";
   return {
     name,
-    store,
-    self,
+    store: config.text(`${kvstorePath(name)}.store`),
     key: ringKey(config, name),
-    lookup: { ...DEFAULT_RING, replicationFactor: 1, heartbeatTimeoutMs, quorum: "one" },
-    lifecycler: {
-      ...DEFAULT_LIFECYCLER,
-      tokenCount: lifecycler.tokenCount,
-      heartbeatPeriodMs: lifecycler.heartbeatPeriodMs,
-      // With a heartbeat timeout of 0, members are never forgotten.
-      forgetAfterMs: heartbeatTimeoutMs * TIMEOUTS_UNTIL_FORGOTTEN[name] || undefined,
-    },
-    tokensFile: "",
-  };
-}
-
-/** A failed call shows that a querier is gone, so rare heartbeats suffice. Its token is not used. */
-function readQuerierRing(config: Config): RingConfig {
-  const name = "querier";
-  const heartbeatTimeoutMs = 120_000;
-  const forgetAfterMs = heartbeatTimeoutMs * TIMEOUTS_UNTIL_FORGOTTEN[name];
-  return {
-    ...readIngesterRing(config),
-    name,
-    key: ringKey(config, name),
-    lookup: { ...DEFAULT_RING, replicationFactor: 1, heartbeatTimeoutMs, quorum: "one" },
-    lifecycler: { ...DEFAULT_LIFECYCLER, heartbeatPeriodMs: 30_000, forgetAfterMs },
-    tokensFile: "",
-  };
-}
-
-function readIngesterRing(config: Config): RingConfig {
-  const keyPath = (key: string) => `ingester.lifecycler.${key}`;
-  const timeoutMs = config.ms(keyPath("ring.heartbeat_timeout"));
-  return {
-    name: "ingester",
-    store: config.text(keyPath("ring.kvstore.store")),
-    key: config.text(keyPath("ring.kvstore.prefix")) + RING_KEYS.ingester,
     lookup: {
       ...DEFAULT_RING,
-      replicationFactor: config.number(keyPath("ring.replication_factor")),
-      heartbeatTimeoutMs: timeoutMs,
-      zoneAware: config.bool(keyPath("ring.zone_awareness_enabled")),
-      excludedZones: splitList(config.text(keyPath("ring.excluded_zones"))),
-    },
-    lifecycler: {
-      tokenCount: config.number(keyPath("num_tokens")),
-      heartbeatPeriodMs: config.ms(keyPath("heartbeat_period")),
-      joinAfterMs: config.ms(keyPath("join_after")),
-      observePeriodMs: config.ms(keyPath("observe_period")),
-      unregisters: config.bool(keyPath("unregister_on_shutdown")),
-      // A returning ingester may hold the only copy of some lines, so forgetting it is opt-in.
-      forgetAfterMs: config.bool("ingester.autoforget_unhealthy") ? timeoutMs : undefined,
-    },
-    self: {
-      id: config.text(keyPath("id")),
-      host: config.text(keyPath("address")),
-      port: config.number(keyPath("port")),
-      zone: config.text(keyPath("availability_zone")),
-      interfaces: config.list(keyPath("interface_names")),
-    },
-    tokensFile: config.text(keyPath("tokens_file_path")),
-  };
-}
-
-function readStandardRing(config: Config, name: Exclude<RingName, "ingester">): RingConfig {
-  const keyPath = (key: string) => `${CONFIG_BLOCKS[name]}.${key}`;
-  // These rings have no zone or tokens file settings.
-  const isBasicRing = name === "distributor" || name === "ruler";
-  const timeoutMs = config.ms(keyPath("heartbeat_timeout"));
-  const optionalText = (key: string) => (isBasicRing ? "" : config.text(keyPath(key)));
-  return {
-    name,
-    store: config.text(keyPath("kvstore.store")),
-    key: config.text(keyPath("kvstore.prefix")) + RING_KEYS[name],
-    lookup: {
-      ...DEFAULT_RING,
-      replicationFactor: readReplicationFactor(config, name),
-      heartbeatTimeoutMs: timeoutMs,
-      zoneAware: !isBasicRing && config.bool(keyPath("zone_awareness_enabled")),
+      replicationFactor: 1,
+      heartbeatTimeoutMs,
       quorum: "one",
+      ...own.lookup,
     },
     lifecycler: {
       ...DEFAULT_LIFECYCLER,
-      tokenCount: readTokenCount(config, name),
-      heartbeatPeriodMs: config.ms(keyPath("heartbeat_period")),
-      forgetAfterMs: timeoutMs > 0 ? timeoutMs * TIMEOUTS_UNTIL_FORGOTTEN[name] : undefined,
+      heartbeatPeriodMs: config.ms(path("heartbeat_period")),
+      // With a heartbeat timeout of 0, members are never forgotten.
+      forgetAfterMs: heartbeatTimeoutMs * own.timeoutsUntilForgotten || undefined,
+      ...own.lifecycler,
     },
     self: {
-      id: config.text(keyPath("instance_id")),
-      host: config.text(keyPath("instance_addr")),
-      port: config.number(keyPath("instance_port")),
-      zone: optionalText("instance_availability_zone"),
-      interfaces: config.list(keyPath("instance_interface_names")),
+      id: config.text(path("instance_id")),
+      host: config.text(path("instance_addr")),
+      port: config.number(path("instance_port")),
+      zone: hasZones ? config.text(path("instance_availability_zone")) : "",
+      interfaces: config.list(path("instance_interface_names")),
     },
-    tokensFile: optionalText("tokens_file_path"),
+    tokensFile: own.savesTokens ? config.text(path("tokens_file_path")) : "",
   };
 }
 
-function readReplicationFactor(config: Config, name: RingName): number {
-  // These rings do not replicate.
-  if (name === "distributor" || name === "ruler") return 1;
-  return config.number(`${CONFIG_BLOCKS[name]}.replication_factor`);
+/** What sets one ring apart from the others. */
+interface OwnSettings {
+  /** The heartbeat timeouts after which an unhealthy member is removed; 0 for never. */
+  readonly timeoutsUntilForgotten: number;
+  readonly lookup?: Partial<RingSettings>;
+  readonly lifecycler: Partial<LifecyclerSettings>;
+  readonly savesTokens?: boolean;
 }
 
-function readTokenCount(config: Config, name: RingName): number {
-  if (name === "ruler") return config.number("ruler.ring.num_tokens");
-  // Loki has no setting for these token counts.
-  return name === "index-gateway" ? 128 : 1;
+function readOwnSettings(config: Config, name: RingName): OwnSettings {
+  const path = (key: string): string => `${CONFIG_BLOCKS[name]}.${key}`;
+  switch (name) {
+    case "ingester":
+      return {
+        // A returning ingester may hold the only copy of some lines, so forgetting it is opt-in.
+        timeoutsUntilForgotten: config.bool("ingester.autoforget_unhealthy") ? 1 : 0,
+        lookup: {
+          replicationFactor: config.number(path("ring.replication_factor")),
+          zoneAware: config.bool(path("ring.zone_awareness_enabled")),
+          excludedZones: splitList(config.text(path("ring.excluded_zones"))),
+          quorum: DEFAULT_RING.quorum,
+        },
+        lifecycler: {
+          tokenCount: config.number(path("num_tokens")),
+          joinAfterMs: config.ms(path("join_after")),
+          observePeriodMs: config.ms(path("observe_period")),
+          unregisters: config.bool(path("unregister_on_shutdown")),
+        },
+        savesTokens: true,
+      };
+    case "querier":
+      // A failed call shows that a querier is gone, so rare heartbeats suffice.
+      return {
+        timeoutsUntilForgotten: 2,
+        lookup: { heartbeatTimeoutMs: 120_000 },
+        lifecycler: { heartbeatPeriodMs: 30_000 },
+      };
+    case "pattern-ingester":
+    case "ruler":
+      return {
+        timeoutsUntilForgotten: 2,
+        lifecycler: { tokenCount: config.number(path("num_tokens")) },
+      };
+    case "distributor":
+      return { timeoutsUntilForgotten: 10, lifecycler: { tokenCount: 1 } };
+    default:
+      return {
+        timeoutsUntilForgotten: 10,
+        lookup: {
+          replicationFactor: config.number(path("replication_factor")),
+          zoneAware: config.bool(path("zone_awareness_enabled")),
+        },
+        // Loki has no setting for these token counts.
+        lifecycler: { tokenCount: name === "index-gateway" ? 128 : 1 },
+        savesTokens: true,
+      };
+  }
 }
 
 /**
