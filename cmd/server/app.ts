@@ -11,7 +11,7 @@ import { withShutdownTimeout } from "../../core/server/lifecycle/shutdown-timeou
 import { sharesRings } from "../../core/server/settings/ring-settings.ts";
 import type { LineLogger } from "../../core/server/telemetry/logger.ts";
 import { runtime } from "../platform/runtime.ts";
-import { createAdmin } from "./admin-service.ts";
+import { BUILD } from "../platform/version.ts";
 import type { AppSettings } from "./config.ts";
 import { collectorModule, type StartCollector } from "./modules/collector.ts";
 import { compactorModule } from "./modules/compactor.ts";
@@ -54,13 +54,21 @@ export async function startApp(
   const rulerApi = rulerApiModule(context, querier);
   const tracing = tracingModule(context);
   const roleModules = { ingester, querier, frontend, scheduler, rules: rulerApi };
-  // This is a function because `manager` is created later.
-  const getAdmin = (): Admin => createAdmin(settings, { modules: manager, logger });
+  const admin: Admin = {
+    ready: () => manager.ready(),
+    config: settings.loaded.text,
+    services: () => manager.states(),
+    logLevel: () => logger.level,
+    setLogLevel: (level) => {
+      logger.level = level;
+    },
+    build: BUILD,
+  };
   const getDistributor = (): Distributor => server.instance.distributor!;
   const collector = startCollector && collectorModule(context, getDistributor, startCollector);
   const server = httpModule(context, roleModules, {
     tracing,
-    admin: getAdmin,
+    admin,
     requestStop,
     extraRoutes: collector ? [collector.route] : [],
   });
@@ -86,7 +94,7 @@ export async function startApp(
     ...(collector ? [collector] : []),
   ];
   const names = [...listModuleNames(settings, context.roles), ...(collector ? ["collector"] : [])];
-  const manager = new ModuleManager(names, modules, {
+  const manager: ModuleManager = new ModuleManager(names, modules, {
     logger,
     runShutdown: async (stop) => {
       const canRelyOnWal = ingester === undefined || (await ingester.isCoveredByWal());

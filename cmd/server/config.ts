@@ -6,7 +6,6 @@
 import { existsSync } from "node:fs";
 import type { Config } from "../../core/config/config.ts";
 import { type LoadedConfig, type LoadOptions, loadConfig } from "../../core/config/load.ts";
-import type { PrintMode } from "../../core/config/print.ts";
 import { getFlushedAfterMs } from "../../core/config/read-only.ts";
 import { renderFlagsHelp } from "../../core/config/reference.ts";
 import { rolesOf, splitTargets, targetWarnings } from "../../core/config/targets.ts";
@@ -76,7 +75,6 @@ export interface CheckedSettings {
   readonly shutdownDelayMs: number;
   /** The grace period for in-flight requests at shutdown. */
   readonly gracefulStopMs: number;
-  readonly printConfig: (mode: PrintMode) => Promise<string>;
 }
 
 /** Settings for a run that starts no server: `-verify-config`, `-list-targets` and `-health`. */
@@ -233,7 +231,6 @@ export function buildCheckedSettings(loaded: LoadedConfig): CheckedSettings {
     instanceId: id === "" ? undefined : id,
     shutdownDelayMs: config.ms("shutdown_delay"),
     gracefulStopMs: config.ms("server.graceful_shutdown_timeout"),
-    printConfig: loaded.text,
   };
 }
 

@@ -6,54 +6,30 @@
 import { bunProfiler } from "../../adapters/runtime/bun/profiler.ts";
 import { maskCommandLine } from "../../core/config/mask-command-line.ts";
 import type { Distributor } from "../../core/ingest/distributor/distributor.ts";
-import type { MemoryHolder } from "../../core/lib/concurrency/memory-budget.ts";
 import { upgrade } from "../../core/ports/http-server.ts";
-import type { Logger } from "../../core/ports/logger.ts";
-import type { PatternSource } from "../../core/ports/patterns.ts";
 import type { QueryService } from "../../core/ports/query-service.ts";
 import type { ServerCallContext } from "../../core/ports/rpc.ts";
-import type { Tracer } from "../../core/ports/tracer.ts";
 import type { Fetch } from "../../core/query/frontend/http-messages.ts";
 import type { Route } from "../../core/server/http/route.ts";
-import type { Admin, Services } from "../../core/server/http/services.ts";
+import type { Services } from "../../core/server/http/services.ts";
 import type { IngesterRole } from "../../core/server/roles/ingester.ts";
 import { createHttpApp } from "../../core/server/routes/app.ts";
 import { createLimitsPage } from "../../core/server/settings/limits-page.ts";
 import { sharesRings } from "../../core/server/settings/ring-settings.ts";
-import type { Metrics } from "../../core/server/telemetry/metrics.ts";
 import { runtime } from "../platform/runtime.ts";
 import { prepareHttpListener } from "./auth/http-listener.ts";
 import { createRpcCallerResolver, QUERY_QUEUE_CALLER } from "./auth/rpc-caller.ts";
-import type { Deletes } from "./compactor/deletes.ts";
 import type { AppSettings } from "./config.ts";
 import { listRulerFeatures } from "./ruler/ruler-features.ts";
 import { registerServerGauges } from "./telemetry/metrics.ts";
 import { createUiSource } from "./ui-files.ts";
 
-/**
- * The services behind the HTTP routes. A role's field is undefined if this process does not run
- * that role.
- */
 export interface ServerDeps {
-  readonly admin: Admin;
-  readonly logger: Logger;
-  readonly ingester: IngesterRole | undefined;
-  readonly distributor: Distributor | undefined;
-  readonly querier: QueryService | undefined;
-  /** If present, the frontend serves client queries instead of the querier. */
-  readonly frontend: QueryService | undefined;
-  readonly listTenants: Services["listTenants"];
-  readonly responseMemory: MemoryHolder;
-  readonly deletes: Deletes | undefined;
-  readonly rings: Services["rings"] & object;
-  /** Additional routes from other modules. */
+  /** What the roles of this process provide. A frontend takes the querier's place as `query`. */
+  readonly services: Omit<Services, "limits" | "clock" | "codecs">;
   readonly routes: readonly Route[];
-  readonly retentionRoutes: readonly Route[];
-  readonly patterns: PatternSource | undefined;
-  readonly metrics: Metrics;
-  readonly tracer: Tracer | undefined;
-  /** Called when an HTTP request asks the process to shut down. */
-  readonly requestStop: () => void;
+  readonly ingester: IngesterRole | undefined;
+  readonly querier: QueryService | undefined;
 }
 
 export interface Server {
@@ -81,9 +57,9 @@ export async function startHttpServer(
   const { clock, codecs } = runtime;
   const { limits, loaded } = settings;
   const { config } = loaded;
-  const { admin, ingester, distributor, querier, deletes, patterns, logger, metrics } = deps;
-  const { tracer, rings } = deps;
-  const query = deps.frontend ?? querier;
+  const { ingester, querier } = deps;
+  const { logger, metrics, distributor, query } = deps.services;
+  const isFrontend = query !== querier;
   const listener = await prepareHttpListener(config, {
     tenants: settings.http,
     objects: settings.storage.stores.at(-1)!.objects,
@@ -92,45 +68,28 @@ export async function startHttpServer(
     signal,
   });
   const services = {
-    ...(tracer === undefined ? {} : { tracer }),
-    ...(distributor && { distributor }),
-    ...(query && { query }),
-    responseMemory: deps.responseMemory,
-    ...(ingester && { ingester: ingester.createAdmin(deps.requestStop) }),
-    listTenants: deps.listTenants,
-    rings,
+    ...deps.services,
     limitsPage: createLimitsPage(loaded, limits),
     profiler: bunProfiler(clock),
     commandLine: maskCommandLine(process.argv),
-    ...(patterns === undefined ? {} : { patterns }),
     ...(config.bool("page.enabled") ? { page: createUiSource(config, logger) } : {}),
     flushedAfterMs: settings.blindSpots?.flushedAfterMs,
     rulerFeatures: listRulerFeatures(config, deps.routes),
-    admin,
     limits,
     clock,
     codecs,
-    logger,
-    metrics,
     // A tail on a read-only server would wait for ever without a line.
     ...(loaded.readOnlyFolder === undefined && { upgrade }),
     authMiddleware: listener.authMiddleware,
   };
-  const routes = [
-    ...(deletes?.routes ?? []),
-    ...deps.retentionRoutes,
-    ...deps.routes,
-    ...listener.loginRoutes,
-  ];
+  const routes = [...deps.routes, ...listener.loginRoutes];
   const publicApp = createHttpApp(services, settings.http, routes);
-  const identifyCaller = await createRpcCallerResolver(config, {
-    isFrontend: deps.frontend !== undefined,
-  });
+  const identifyCaller = await createRpcCallerResolver(config, { isFrontend });
   // Requests over gRPC have no path prefix.
   const grpcApp = createHttpApp(services, { ...settings.http, pathPrefix: "" }, routes);
   // A queued request goes straight to the querier. The local frontend would queue it again.
   const queueApp =
-    deps.frontend && querier
+    isFrontend && querier
       ? createHttpApp({ ...services, query: querier }, { ...settings.http, pathPrefix: "" })
       : grpcApp;
   const listening = await listener.listen(

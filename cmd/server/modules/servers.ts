@@ -9,7 +9,7 @@ import type { Querier } from "../../../core/query/engine/querier.ts";
 import { serveCompactor } from "../../../core/server/grpc/compactor/compactor-service.ts";
 import { serveHttpOverGrpc } from "../../../core/server/grpc/http-service.ts";
 import { serveIndex } from "../../../core/server/grpc/index-gateway/index-gateway.ts";
-import type { Admin } from "../../../core/server/http/services.ts";
+import type { Admin, Services } from "../../../core/server/http/services.ts";
 import {
   defineModule,
   type InstanceModule,
@@ -47,8 +47,8 @@ interface ServedRoles {
 }
 
 interface HttpModuleDeps {
-  readonly tracing: InstanceModule<ServerDeps["tracer"]>;
-  readonly admin: () => Admin;
+  readonly tracing: InstanceModule<Services["tracer"]>;
+  readonly admin: Admin;
   readonly requestStop: () => void;
   readonly extraRoutes: ServerDeps["routes"];
 }
@@ -91,34 +91,39 @@ export function httpModule(
     open: (signal) => {
       watchMemory(context.shared.memory, signal);
       expireIdleEntries(getMemoryCache(context.settings.loaded.config), signal);
-      const routes = [...cluster.instance.routes, ...extraRoutes];
+      const routes = [
+        ...(hasRole("querier") || hasRole("compactor") ? deletes.instance.routes : []),
+        ...(hasRole("compactor")
+          ? createRetentionForecastRoutes(settings, buckets, ingester?.source)
+          : []),
+        ...cluster.instance.routes,
+        ...extraRoutes,
+        ...(hasRole("ruler") ? rules.instance.routes : []),
+      ];
       const localQuerier = hasRole("querier") ? querier.instance : undefined;
       const localFrontend = hasRole("query-frontend") ? frontend.instance : undefined;
-      const serverDeps: ServerDeps = {
-        admin: admin(),
+      const services = {
+        admin,
         logger,
         metrics,
-        requestStop,
-        ingester,
+        ingester: ingester?.createAdmin(requestStop),
         tracer: tracing.instance,
         patterns: patterns?.createSource(localQuerier, localFrontend?.patterns),
-        routes: hasRole("ruler") ? [...routes, ...rules.instance.routes] : routes,
         distributor: hasRole("distributor")
           ? createDistributor(context, ingester, signal)
           : undefined,
-        querier: localQuerier,
-        frontend: localFrontend?.service,
+        query: localFrontend?.service ?? localQuerier,
         responseMemory: context.shared.memory.holder(localFrontend ? "frontend" : "queries"),
         listTenants: localQuerier
           ? createTenantLister(context.shared, { ...cluster.instance, ingester, buckets })
           : localFrontend?.listTenants,
-        deletes: hasRole("querier") || hasRole("compactor") ? deletes.instance : undefined,
         rings: createRingPages(config, cluster.instance),
-        retentionRoutes: hasRole("compactor")
-          ? createRetentionForecastRoutes(settings, buckets, ingester?.source)
-          : [],
       };
-      return startHttpServer(settings, serverDeps, signal);
+      return startHttpServer(
+        settings,
+        { services, routes, ingester, querier: localQuerier },
+        signal,
+      );
     },
     close: (instance, waitMs) => instance.stop(waitMs),
   });

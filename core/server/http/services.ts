@@ -21,13 +21,13 @@ import type { Upgrade } from "./tail-socket.ts";
 import type { ListTenants } from "./tenant.ts";
 
 export interface Services {
-  readonly distributor?: Distributor;
-  readonly query?: QueryService;
+  readonly distributor?: Distributor | undefined;
+  readonly query?: QueryService | undefined;
   /** Enables queries of all tenants. */
   readonly listTenants?: ListTenants | undefined;
   /** The memory of query results is charged to this holder until their clients have read them. */
   readonly responseMemory: MemoryHolder;
-  readonly ingester?: IngesterAdmin;
+  readonly ingester?: IngesterAdmin | undefined;
   /**
    * The rings, keyed by the path of their status page, such as `/ring`. For an unused ring, the
    * value is the explanation to display.
@@ -43,7 +43,7 @@ export interface Services {
   readonly upgrade?: Upgrade;
   /** The auth middleware. Without it, every request is allowed. */
   readonly authMiddleware?: AuthMiddleware;
-  readonly tracer?: Tracer;
+  readonly tracer?: Tracer | undefined;
   /** Enables the `/debug` routes. */
   readonly profiler?: Profiler;
   /** The command line, with secrets masked. */
@@ -51,7 +51,7 @@ export interface Services {
   /** Enables the routes that show a tenant its limits. */
   readonly limitsPage?: LimitsPage;
   /** Undefined when pattern detection is disabled. */
-  readonly patterns?: PatternSource;
+  readonly patterns?: PatternSource | undefined;
   /** The features that depend on the ruler's configuration. */
   readonly rulerFeatures?: readonly Feature[];
   /** Set on a read-only server, which may lack the lines that are younger than this. */
