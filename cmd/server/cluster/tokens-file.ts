@@ -4,14 +4,16 @@
  * unreadable file counts as empty, so the member gets new tokens.
  */
 
-import { mkdir, open, readFile, rename } from "node:fs/promises";
-import { dirname } from "node:path";
-import { syncFolder } from "../../../adapters/disk/files.ts";
+import { readFile } from "node:fs/promises";
+import { basename, dirname } from "node:path";
+import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
 import type { TokensFile } from "../../../core/cluster/ring/lifecycler.ts";
+import { utf8 } from "../../../core/lib/bytes/text.ts";
 import { Semaphore } from "../../../core/lib/concurrency/semaphore.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
+import { isStoreFull } from "../../../core/storage/compactor/spare-space.ts";
 
-/** Writes take turns, because rings that inherit one path would rename each other's temporary file. */
+/** Rings can inherit one path, and the last write must win. */
 const writeLock = new Semaphore(1);
 
 export function openTokensFile(path: string, logger: Logger): TokensFile {
@@ -25,27 +27,17 @@ export function openTokensFile(path: string, logger: Logger): TokensFile {
       return parseTokens(text);
     },
     write: async (tokens) => {
-      await writeLock
-        .run(() => writeTokens(path, tokens))
-        .catch((err) => {
-          // A server must start on a full disk. At worst, it gets new tokens at its next start.
-          if (err.code !== "ENOSPC" && err.code !== "EDQUOT") throw err;
-          logger.log("warn", "failed to write the tokens file", { path, err });
-        });
+      const folder = new DiskObjectStore(dirname(path));
+      const bytes = utf8(JSON.stringify({ tokens }));
+      try {
+        await writeLock.run(() => folder.put(basename(path), bytes));
+      } catch (err) {
+        // A server must start on a full disk. At worst, it gets new tokens at its next start.
+        if (!isStoreFull(err)) throw err;
+        logger.log("warn", "failed to write the tokens file", { path, err });
+      }
     },
   };
-}
-
-async function writeTokens(path: string, tokens: readonly number[]): Promise<void> {
-  const tempPath = `${path}.tmp`;
-  await mkdir(dirname(path), { recursive: true });
-  const file = await open(tempPath, "w");
-  await file
-    .writeFile(JSON.stringify({ tokens }))
-    .then(() => file.sync())
-    .finally(() => file.close());
-  await rename(tempPath, path);
-  await syncFolder(dirname(path));
 }
 
 function parseTokens(text: string): readonly number[] {
