@@ -6,7 +6,7 @@
 import { utf8Size } from "../../lib/bytes/text.ts";
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
-import { Corrupt } from "../../model/errors.ts";
+import { Corrupt, ignoreCorrupt } from "../../model/errors.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import { readSymbols, readTable } from "../chunk/decode.ts";
 import { locateChunk, openObject } from "../chunk/object.ts";
@@ -84,9 +84,7 @@ async function fetchChunkRef(
       chunk.set(head.subarray(offset));
       const tailBytesInChunk = Math.min(size, TAIL_BYTES);
       chunk.set(tail.subarray(TAIL_BYTES - tailBytesInChunk), size - tailBytesInChunk);
-      const ref = await parseChunkRef(location, chunk, deps).catch((error: unknown) => {
-        if (!(error instanceof Corrupt)) throw error;
-      });
+      const ref = await parseChunkRef(location, chunk, deps).catch(ignoreCorrupt);
       if (ref !== undefined) return ref;
     }
   }

@@ -9,11 +9,10 @@ import { printLabels } from "../../lib/labels/labels.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { DAY_MS, getIndexVersion, type Schema } from "../../model/schema.ts";
-import { ENCODINGS } from "../../ports/codecs.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkStore } from "../store/chunks/chunk-store.ts";
-import { IndexReader } from "../tsdb/reader.ts";
-import { compactedFileName, indexKey, isBoltKey, tableNamed, tableNumber } from "../tsdb/table.ts";
+import type { IndexReader } from "../tsdb/reader.ts";
+import { isBoltKey, tableNamed, tableNumber } from "../tsdb/table.ts";
 import { IndexWriter } from "../tsdb/writer.ts";
 import { fillChunkSizes } from "./chunk-sizes.ts";
 import type { Finding } from "./finding.ts";
@@ -26,6 +25,7 @@ import {
   readTenantSeries,
   type TenantSeries,
 } from "./index-walk.ts";
+import { putIndex } from "./migrate-target.ts";
 
 export interface MigrateIndexOptions extends IndexFolder {
   readonly chunks: ChunkStore;
@@ -196,12 +196,10 @@ async function writeAndVerify(target: Target, options: MigrateIndexOptions): Pro
   const { store, codecs, indexPrefix, schema } = options;
   const writer = new IndexWriter({ version: getIndexVersion(tableNamed(schema, table)?.period) });
   for (const { labels, fingerprint, chunks } of series) writer.add(labels, fingerprint, chunks);
-  const bytes = writer.finish();
-  const reader = IndexReader.open(bytes);
-  // The timestamp comes from the content, so a rerun produces the same name.
-  const file = compactedFileName(Math.floor(reader.throughMs / 1000), reader);
-  const key = indexKey(indexPrefix, table, file, tenant);
-  await store.put(key, await codecs.compress(ENCODINGS.gzip, bytes));
+  const key = await putIndex(table, tenant, writer.finish(), {
+    target: { objects: store, indexPrefix },
+    codecs,
+  });
   const stored = await readIndex({ key, tenant }, options);
   if (!matchesTarget(stored, target)) {
     throw new Corrupt(`${key} differs from the old index`);

@@ -14,7 +14,7 @@ import type { SegmentWriter } from "../store/segments/writer.ts";
 import { IndexReader } from "../tsdb/reader.ts";
 import { compactedFileName, indexKey, tablesFor } from "../tsdb/table.ts";
 import { IndexWriter } from "../tsdb/writer.ts";
-import { readIndex, readTenantSeries } from "./index-walk.ts";
+import { readIndex } from "./index-walk.ts";
 
 export interface MigrateTarget {
   readonly objects: ObjectStore;
@@ -58,11 +58,8 @@ export async function writeTargetIndex(
   for (const [table, { writer, day }] of writers) {
     const bytes = writer.finish();
     const key = await putIndex(table, tenant, bytes, { target, codecs });
-    // Read the file back to count its lines. `size` and `file` are placeholders that the readers do
-    // not use.
-    const indexFile = { key, size: 0, table, tenant, day, days: 1 as const, file: key };
-    const reader = await readIndex(indexFile, { ...target, store: target.objects, codecs });
-    for (const { chunks } of readTenantSeries(reader, indexFile)) {
+    const reader = await readIndex({ key, tenant }, { ...target, store: target.objects, codecs });
+    for (const { chunks } of reader.wholeSeries()) {
       // A chunk that spans several tables is counted on the day when it starts.
       for (const { fromMs, entries } of chunks)
         if (Math.floor(fromMs / DAY_MS) === day) lines += entries;

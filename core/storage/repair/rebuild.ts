@@ -16,7 +16,7 @@ import type { ObjectStore } from "../../ports/object-store.ts";
 import { encodeStoredIndex } from "../store/index/stored-index.ts";
 import { objectExists } from "../store/objects/visibility.ts";
 import { IndexReader } from "../tsdb/reader.ts";
-import { boltCompactedName, compactedFileName, indexKey } from "../tsdb/table.ts";
+import { boltCompactedName, compactedFileName, indexKey, rangesOverlap } from "../tsdb/table.ts";
 import { IndexWriter } from "../tsdb/writer.ts";
 import { type IndexObject, readIndex, readTenantSeries } from "./index-walk.ts";
 import { type EntriesOptions, EntryReader, type IndexEntry } from "./rebuild-entries.ts";
@@ -210,9 +210,9 @@ function inferIndexVersion(entries: readonly IndexEntry[]): 2 | 3 {
   return entries.some(({ format }) => format >= 4) ? 3 : 2;
 }
 
-function isInTable({ fromMs, throughMs }: ChunkRef, { day, schemaTable }: RebuildJob): boolean {
+function isInTable(ref: ChunkRef, { day, schemaTable }: RebuildJob): boolean {
   const table = schemaTable ?? { fromMs: day * DAY_MS, throughMs: (day + 1) * DAY_MS - 1 };
-  return throughMs >= table.fromMs && fromMs <= table.throughMs;
+  return rangesOverlap(ref, table);
 }
 
 function jobKey({ table, tenant }: { table: string; tenant: string }): string {

@@ -7,10 +7,12 @@
  * index again. Unindexed chunks from before the first schema period are orphans at any age, because
  * no ingester will index them.
  */
+
 import { compareText } from "../../lib/bytes/text.ts";
 import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { type ChunkName, chunkKey } from "../chunk/keys.ts";
+import { objectExists } from "../store/objects/visibility.ts";
 import { DELETE_REQUESTS } from "../tsdb/table.ts";
 import { checkChunkObject } from "./check-chunk.ts";
 import { checkIndex } from "./check-index.ts";
@@ -262,10 +264,8 @@ class Verification {
   }
 
   async #exists(key: string): Promise<boolean> {
-    for (const name of candidateNames(key)) {
-      const range = { offset: 0, size: 1 };
-      if ((await this.#options.store.get(name, { range })) !== undefined) return true;
-    }
+    for (const name of candidateNames(key))
+      if (await objectExists(this.#options.store, name)) return true;
     return false;
   }
 }
