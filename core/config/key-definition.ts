@@ -76,6 +76,15 @@ export function setting(key: string, type: KeyType, options: SettingOptions): Ke
 }
 
 /**
+ * Returns a function that declares settings whose flag follows from their key. With the prefix
+ * `compactor.`, the key `working_directory` gets the flag `-compactor.working-directory`.
+ */
+export function withFlagPrefix(prefix: string): typeof setting {
+  return (key, type, options) =>
+    setting(key, type, { flag: prefix + key.replaceAll("_", "-"), ...options });
+}
+
+/**
  * Adds metadata to every key of a block, including those of its lists. What a key declares itself
  * takes precedence.
  */

@@ -2,7 +2,10 @@
  * Declares the settings of `auth`: credentials, and what each may do for which tenants. The block
  * is a lokits extension. Without it, requests are not authenticated.
  */
-import { type KeyDefinition, setting, under } from "../key-definition.ts";
+import { type KeyDefinition, setting, under, withFlagPrefix } from "../key-definition.ts";
+
+const jwtSetting = withFlagPrefix("auth.jwt.");
+const oidcSetting = withFlagPrefix("auth.oidc.");
 
 const TENANT_LIST = "tenants by id, `*` for all";
 
@@ -95,149 +98,122 @@ const GROUP: readonly KeyDefinition[] = [
 ];
 
 const JWT: readonly KeyDefinition[] = [
-  setting("issuer", "string", {
+  jwtSetting("issuer", "string", {
     default: "",
-    flag: "auth.jwt.issuer",
     description: "Required `iss` claim; also used to discover the signing keys",
   }),
-  setting("audience", "strings", {
+  jwtSetting("audience", "strings", {
     default: [],
-    flag: "auth.jwt.audience",
     description: "Accepted values of the `aud` claim",
   }),
-  setting("jwks_url", "url", {
+  jwtSetting("jwks_url", "url", {
     default: "",
-    flag: "auth.jwt.jwks-url",
     description: "URL of the signing keys; by default from the issuer's OpenID configuration",
   }),
-  setting("jwks_file", "string", {
+  jwtSetting("jwks_file", "string", {
     default: "",
-    flag: "auth.jwt.jwks-file",
     description: "JWKS file with the signing keys",
   }),
-  setting("public_key_file", "string", {
+  jwtSetting("public_key_file", "string", {
     default: "",
-    flag: "auth.jwt.public-key-file",
     description: "PEM file with a single public signing key",
   }),
-  setting("algorithms", "strings", {
+  jwtSetting("algorithms", "strings", {
     default: ["RS256", "ES256", "EdDSA"],
-    flag: "auth.jwt.algorithms",
     description: "Accepted signature algorithms",
   }),
-  setting("clock_skew", "duration", {
+  jwtSetting("clock_skew", "duration", {
     default: "30s",
-    flag: "auth.jwt.clock-skew",
     description: "Tolerance when checking `exp` and `nbf`",
   }),
-  setting("name_claim", "string", {
+  jwtSetting("name_claim", "string", {
     default: "sub",
-    flag: "auth.jwt.name-claim",
     description: "Identifies the caller in the server's log",
   }),
-  setting("tenants_claim", "string", {
+  jwtSetting("tenants_claim", "string", {
     default: "tenants",
-    flag: "auth.jwt.tenants-claim",
     description:
       "Claim that lists tenants with read and write permission, as an array or separated by spaces",
   }),
-  setting("groups_claim", "string", {
+  jwtSetting("groups_claim", "string", {
     default: "groups",
-    flag: "auth.jwt.groups-claim",
     description: "Claim that lists the caller's groups, for `auth.groups`",
   }),
-  setting("assume_email_verified", "bool", {
+  jwtSetting("assume_email_verified", "bool", {
     default: "true",
-    flag: "auth.jwt.assume-email-verified",
     description:
       "Lets the claims `email` and `phone_number` give permissions if the token does not say whether they are verified",
   }),
-  setting("read_claim", "string", {
+  jwtSetting("read_claim", "string", {
     default: "",
-    flag: "auth.jwt.read-claim",
     description: "Claim that lists tenants with read permission",
   }),
-  setting("write_claim", "string", {
+  jwtSetting("write_claim", "string", {
     default: "",
-    flag: "auth.jwt.write-claim",
     description: "Claim that lists tenants with write permission",
   }),
-  setting("admin_claim", "string", {
+  jwtSetting("admin_claim", "string", {
     default: "",
-    flag: "auth.jwt.admin-claim",
     description: "Claim that lists tenants with admin permission",
   }),
   ...GRANTS,
 ];
 
 const OIDC: readonly KeyDefinition[] = [
-  setting("issuer", "string", {
+  oidcSetting("issuer", "string", {
     default: "",
-    flag: "auth.oidc.issuer",
     description: "The OpenID Connect provider through which users log in to the web UI",
   }),
-  setting("client_id", "string", {
+  oidcSetting("client_id", "string", {
     default: "",
-    flag: "auth.oidc.client-id",
     description: "The client ID that is registered at the provider",
   }),
-  setting("client_secret", "secret", {
+  oidcSetting("client_secret", "secret", {
     default: "",
-    flag: "auth.oidc.client-secret",
     description: "The client's secret; none for a public client",
   }),
-  setting("client_secret_file", "string", {
+  oidcSetting("client_secret_file", "string", {
     default: "",
-    flag: "auth.oidc.client-secret-file",
     description: "A file with the client's secret",
   }),
-  setting("ui_url", "string", {
+  oidcSetting("ui_url", "string", {
     default: "",
-    flag: "auth.oidc.ui-url",
     description:
       "The address at which browsers open the web UI; the redirect URI is `auth/callback` below it",
   }),
-  setting("scopes", "strings", {
+  oidcSetting("scopes", "strings", {
     default: ["openid", "profile", "email"],
-    flag: "auth.oidc.scopes",
     description: "Requested scopes; some providers report groups only with the scope `groups`",
   }),
-  setting("name_claim", "string", {
+  oidcSetting("name_claim", "string", {
     default: "email",
-    flag: "auth.oidc.name-claim",
     description: "Claim with the user's name; `sub` is used if it is missing",
   }),
-  setting("groups_claim", "string", {
+  oidcSetting("groups_claim", "string", {
     default: "groups",
-    flag: "auth.oidc.groups-claim",
     description: "Claim that lists the user's groups, for `auth.groups`",
   }),
-  setting("assume_email_verified", "bool", {
+  oidcSetting("assume_email_verified", "bool", {
     default: "false",
-    flag: "auth.oidc.assume-email-verified",
     description:
       "Lets the claims `email` and `phone_number` give permissions if the provider does not say whether they are verified",
   }),
-  setting("allowed_domains", "strings", {
+  oidcSetting("allowed_domains", "strings", {
     default: [],
-    flag: "auth.oidc.allowed-domains",
     description:
       "If set, only accounts of these domains may log in, by the claim `hd` or a verified address",
   }),
-  setting("session_secret", "secret", {
+  oidcSetting("session_secret", "secret", {
     default: "",
-    flag: "auth.oidc.session-secret",
     description:
       "Encrypts session cookies: at least 32 random characters, the same on all replicas",
   }),
-  setting("session_secret_file", "string", {
+  oidcSetting("session_secret_file", "string", {
     default: "",
-    flag: "auth.oidc.session-secret-file",
     description: "A file with the session secret",
   }),
-  setting("session_duration", "duration", {
+  oidcSetting("session_duration", "duration", {
     default: "12h",
-    flag: "auth.oidc.session-duration",
     description: "Time until a user must log in again",
   }),
   ...GRANTS,

@@ -2,7 +2,7 @@
  * Declares the settings of a cache, in memcached or in the process. The same block configures the
  * caches of chunks, of the index and of query results.
  */
-import { type KeyDefinition, markAll, setting, under } from "../key-definition.ts";
+import { type KeyDefinition, markAll, setting, under, withFlagPrefix } from "../key-definition.ts";
 import { tls } from "./grpc-client.ts";
 
 /**
@@ -15,6 +15,7 @@ export function cache(
   { hasEmbeddedCache = false } = {},
 ): readonly KeyDefinition[] {
   const embeddedNote = hasEmbeddedCache ? {} : { ignored: ignoredReason };
+  const flagged = withFlagPrefix(flagPrefix);
   return [
     setting("enable_fifocache", "bool", {
       default: "false",
@@ -22,9 +23,8 @@ export function cache(
       ignored: ignoredReason,
       removedInLoki3: true,
     }),
-    setting("default_validity", "duration", {
+    flagged("default_validity", "duration", {
       default: "1h",
-      flag: `${flagPrefix}default-validity`,
       description: "Default lifetime of cache entries",
     }),
     setting("background.writeback_goroutines", "int", {
@@ -45,9 +45,8 @@ export function cache(
       ignored: ignoredReason,
       loki3Default: "500MB",
     }),
-    setting("memcached.expiration", "duration", {
+    flagged("memcached.expiration", "duration", {
       default: "0s",
-      flag: `${flagPrefix}memcached.expiration`,
       description: "Lifetime of entries in memcached; 0 for `default_validity`",
     }),
     setting("memcached.batch_size", "int", {
@@ -56,9 +55,8 @@ export function cache(
       description: "Keys per memcached request",
       loki3Default: "4",
     }),
-    setting("memcached.parallelism", "int", {
+    flagged("memcached.parallelism", "int", {
       default: "100",
-      flag: `${flagPrefix}memcached.parallelism`,
       ignored: ignoredReason,
       loki3Default: "5",
     }),
@@ -123,38 +121,32 @@ export function cache(
       { addedInLoki3: true, undocumented: true },
       under("memcached_client", tls(`${flagPrefix}memcached.`, ignoredReason)),
     ),
-    setting("embedded_cache.enabled", "bool", {
+    flagged("embedded_cache.enabled", "bool", {
       default: "false",
-      flag: `${flagPrefix}embedded-cache.enabled`,
       ignored: ignoredReason,
     }),
-    setting("embedded_cache.max_size_mb", "int", {
+    flagged("embedded_cache.max_size_mb", "int", {
       default: "100",
-      flag: `${flagPrefix}embedded-cache.max-size-mb`,
       description: "Size of the in-process results cache, in MiB",
       ...embeddedNote,
     }),
-    setting("embedded_cache.ttl", "duration", {
+    flagged("embedded_cache.ttl", "duration", {
       default: "1h",
-      flag: `${flagPrefix}embedded-cache.ttl`,
       description: "Lifetime of entries in the in-process results cache",
       ...embeddedNote,
     }),
-    setting("fifocache.max_size_bytes", "string", {
+    flagged("fifocache.max_size_bytes", "string", {
       default: "1GB",
-      flag: `${flagPrefix}fifocache.max-size-bytes`,
       ignored: ignoredReason,
       removedInLoki3: true,
     }),
-    setting("fifocache.max_size_items", "int", {
+    flagged("fifocache.max_size_items", "int", {
       default: "0",
-      flag: `${flagPrefix}fifocache.max-size-items`,
       ignored: ignoredReason,
       removedInLoki3: true,
     }),
-    setting("fifocache.ttl", "duration", {
+    flagged("fifocache.ttl", "duration", {
       default: "1h",
-      flag: `${flagPrefix}fifocache.ttl`,
       ignored: ignoredReason,
       removedInLoki3: true,
     }),
@@ -164,9 +156,8 @@ export function cache(
       ignored: ignoredReason,
       removedInLoki3: true,
     }),
-    setting("fifocache.size", "int", {
+    flagged("fifocache.size", "int", {
       default: "0",
-      flag: `${flagPrefix}fifocache.size`,
       ignored: ignoredReason,
       removedInLoki3: true,
     }),
@@ -192,9 +183,8 @@ export function cache(
       description: "Connects with TLS",
       addedInLoki3: true,
     }),
-    setting("embedded_cache.max_size_items", "int", {
+    flagged("embedded_cache.max_size_items", "int", {
       default: "0",
-      flag: `${flagPrefix}embedded-cache.max-size-items`,
       ignored: ignoredReason,
       addedInLoki3: true,
     }),

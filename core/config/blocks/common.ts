@@ -3,7 +3,7 @@
  * the defaults of the individual components are derived from them.
  */
 
-import { ignored, type KeyDefinition, setting, under } from "../key-definition.ts";
+import { ignored, type KeyDefinition, setting, under, withFlagPrefix } from "../key-definition.ts";
 import { azure } from "./azure.ts";
 import { gcs } from "./gcs.ts";
 import { congestionControl, hedging } from "./hedging.ts";
@@ -12,12 +12,13 @@ import { OBJECT_STORE } from "./object-store.ts";
 import { s3 } from "./s3.ts";
 import { BOS } from "./s3-compatible.ts";
 
+const flagged = withFlagPrefix("common.");
+
 const UNSUPPORTED_PROVIDER = "use the service's S3 API, configured as s3";
 
 export const COMMON: readonly KeyDefinition[] = [
-  setting("path_prefix", "string", {
+  flagged("path_prefix", "string", {
     default: "",
-    flag: "common.path-prefix",
     description:
       "Data directory. The WAL, index cache and working directories default to paths below it",
   }),
@@ -32,9 +33,8 @@ export const COMMON: readonly KeyDefinition[] = [
     flag: "common.storage.filesystem.chunk-directory",
     description: "Directory that serves as the object store",
   }),
-  setting("storage.filesystem.rules_directory", "string", {
+  flagged("storage.filesystem.rules_directory", "string", {
     default: "",
-    flag: "common.storage.filesystem.rules-directory",
     description: "Directory of rule files, with one subdirectory per tenant",
   }),
   ...under("storage.hedging", hedging("common.storage.")),
@@ -58,14 +58,12 @@ export const COMMON: readonly KeyDefinition[] = [
     description:
       "Address advertised to other members; taken from the network interfaces unless set",
   }),
-  setting("compactor_address", "string", {
+  flagged("compactor_address", "string", {
     default: "",
-    flag: "common.compactor-address",
     description: "HTTP URL of the compactor, from which other roles fetch delete requests",
   }),
-  setting("compactor_grpc_address", "string", {
+  flagged("compactor_grpc_address", "string", {
     default: "",
-    flag: "common.compactor-grpc-address",
     description: "gRPC address of the compactor; preferred to `compactor_address`",
   }),
   ...under("storage.congestion_control", congestionControl("common.storage.congestion-control.")),
@@ -84,9 +82,8 @@ export const COMMON: readonly KeyDefinition[] = [
       "Number of ring members responsible for each key; for ingesters, the copies of each line",
     addedInLoki3: true,
   }),
-  setting("scratch_path", "string", {
+  flagged("scratch_path", "string", {
     default: "",
-    flag: "common.scratch-path",
     ignored: "lokits needs no scratch directory",
     addedInLoki3: true,
   }),

@@ -3,25 +3,25 @@
  * out delete requests.
  */
 
-import { type KeyDefinition, markAll, setting, under } from "../key-definition.ts";
+import { type KeyDefinition, markAll, setting, under, withFlagPrefix } from "../key-definition.ts";
 import { backoff } from "./grpc-client.ts";
 import { ring, undocumentedRingSizes } from "./kvstore.ts";
 import { UNUSED_BY_BACKEND_CLIENTS } from "./shared-reasons.ts";
+
+const flagged = withFlagPrefix("compactor.");
 
 const COMPACTED_IN_PLACE =
   "tables are compacted where they are: see storage_config.tsdb_shipper.shared_store, or the store of their period";
 
 export const COMPACTOR: readonly KeyDefinition[] = [
-  setting("working_directory", "string", {
+  flagged("working_directory", "string", {
     default: "",
-    flag: "compactor.working-directory",
     description:
       "Directory for the local copy of delete requests, for index files that do not fit in memory, and for pending work left by Loki",
     loki3Default: "/var/loki/compactor",
   }),
-  setting("shared_store", "string", {
+  flagged("shared_store", "string", {
     default: "",
-    flag: "compactor.shared-store",
     ignored: COMPACTED_IN_PLACE,
     removedInLoki3: true,
   }),
@@ -31,128 +31,107 @@ export const COMPACTOR: readonly KeyDefinition[] = [
     ignored: COMPACTED_IN_PLACE,
     removedInLoki3: true,
   }),
-  setting("compaction_interval", "duration", {
+  flagged("compaction_interval", "duration", {
     default: "10m",
-    flag: "compactor.compaction-interval",
     description: "Interval of compaction passes",
   }),
-  setting("apply_retention_interval", "duration", {
+  flagged("apply_retention_interval", "duration", {
     default: "0s",
-    flag: "compactor.apply-retention-interval",
     description: "Interval of retention and delete processing; 0 for every pass",
   }),
-  setting("retention_enabled", "bool", {
+  flagged("retention_enabled", "bool", {
     default: "false",
-    flag: "compactor.retention-enabled",
     description: "Applies retention and accepts delete requests",
   }),
-  setting("retention_delete_delay", "duration", {
+  flagged("retention_delete_delay", "duration", {
     default: "2h",
-    flag: "compactor.retention-delete-delay",
     description:
       "Time between removing a chunk from the index and deleting it, so that running queries can finish",
   }),
-  setting("retention_delete_worker_count", "int", {
+  flagged("retention_delete_worker_count", "int", {
     default: "150",
-    flag: "compactor.retention-delete-worker-count",
     description: "Maximum number of concurrent chunk deletions",
   }),
-  setting("retention_table_timeout", "duration", {
+  flagged("retention_table_timeout", "duration", {
     default: "0s",
-    flag: "compactor.retention-table-timeout",
     description: "Time allowed for retention on one table per pass; 0 for no limit",
   }),
-  setting("retention_size", "size", {
+  flagged("retention_size", "size", {
     default: "0",
-    flag: "compactor.retention-size",
     description:
       "Size limit of the store; above it the oldest days of all tenants are deleted; 0 for no limit",
     lokitsOnly: true,
   }),
-  setting("retention_confirm", "bool", {
+  flagged("retention_confirm", "bool", {
     default: "false",
-    flag: "compactor.retention-confirm",
     description:
       "Confirms the retention periods that are configured at the next start. A shorter period needs this, and so does a first period for a store that has lines. Until then it is not applied, and the log reports what it would delete. To confirm another change, run one pass without this setting first",
     lokitsOnly: true,
   }),
-  setting("take_over_bucket", "bool", {
+  flagged("take_over_bucket", "bool", {
     default: "false",
-    flag: "compactor.take-over-bucket",
     description:
       "Lets a server without schema_config compact a bucket that another program wrote. It is needed until the first compaction",
     lokitsOnly: true,
   }),
-  setting("recover_orphans", "bool", {
+  flagged("recover_orphans", "bool", {
     default: "true",
-    flag: "compactor.recover-orphans",
     description: "Indexes the chunks that a crash of this installation's servers left unindexed",
     lokitsOnly: true,
   }),
-  setting("merge_overlaps", "bool", {
+  flagged("merge_overlaps", "bool", {
     default: "true",
-    flag: "compactor.merge-overlaps",
     description:
       "Removes the copies of lines from overlapping chunks, such as those of replicas, in days of any age",
     lokitsOnly: true,
   }),
-  setting("join_after", "duration", {
+  flagged("join_after", "duration", {
     default: "0s",
-    flag: "compactor.join-after",
     description:
       "Time after the end of a day at which each stream's small chunks are merged and deduplicated; 0 for never",
     lokitsOnly: true,
   }),
-  setting("pack_after", "duration", {
+  flagged("pack_after", "duration", {
     default: "0s",
-    flag: "compactor.pack-after",
     description:
       "Time after the end of a day at which its chunks are recompressed at a higher level; 0 for never",
     lokitsOnly: true,
   }),
-  setting("delete_request_store", "string", {
+  flagged("delete_request_store", "string", {
     default: "",
-    flag: "compactor.delete-request-store",
     description: "Store that holds delete requests, such as `s3` or `filesystem`",
   }),
-  setting("delete_batch_size", "int", {
+  flagged("delete_batch_size", "int", {
     default: "70",
-    flag: "compactor.delete-batch-size",
     description: "Delete requests processed per pass",
   }),
-  setting("delete_request_cancel_period", "duration", {
+  flagged("delete_request_cancel_period", "duration", {
     default: "24h",
-    flag: "compactor.delete-request-cancel-period",
     description: "How long a delete request can be cancelled before it is processed",
   }),
-  setting("delete_max_interval", "duration", {
+  flagged("delete_max_interval", "duration", {
     default: "0s",
-    flag: "compactor.delete-max-interval",
     description: "Delete requests with line filters are split into ranges of at most this length",
     loki3Default: "24h",
   }),
-  setting("max_compaction_parallelism", "int", {
+  flagged("max_compaction_parallelism", "int", {
     default: "1",
-    flag: "compactor.max-compaction-parallelism",
     description: "Maximum number of tables that are compacted concurrently",
   }),
-  setting("upload_parallelism", "int", {
+  flagged("upload_parallelism", "int", {
     default: "10",
-    flag: "compactor.upload-parallelism",
     ignored: "four tenants are uploaded at a time",
   }),
   ...under("compactor_ring", ring("compactor.ring.")),
   ...under("compactor_ring", undocumentedRingSizes("1")),
   // A deprecated field that appears in every configuration that Loki prints.
   setting("_", "bool", { default: "false", undocumented: true, ignored: "Loki ignores it too" }),
-  setting("tables_to_compact", "int", {
+  flagged("tables_to_compact", "int", {
     default: "0",
-    flag: "compactor.tables-to-compact",
     description: "Limit on tables per pass, newest first; 0 for all",
   }),
-  setting("skip_latest_n_tables", "int", {
+  flagged("skip_latest_n_tables", "int", {
     default: "0",
-    flag: "compactor.skip-latest-n-tables",
     description: "Number of newest tables that a pass leaves alone",
   }),
   setting("deletion_mode", "string", {
@@ -183,9 +162,8 @@ export const COMPACTOR: readonly KeyDefinition[] = [
     ignored: "delete requests are stored as separate objects in compactor.delete_request_store",
     addedInLoki3: true,
   }),
-  setting("horizontal_scaling_mode", "string", {
+  flagged("horizontal_scaling_mode", "string", {
     default: "disabled",
-    flag: "compactor.horizontal-scaling-mode",
     ignored: UNUSED_BY_BACKEND_CLIENTS,
     addedInLoki3: true,
   }),
@@ -219,9 +197,8 @@ export const COMPACTOR: readonly KeyDefinition[] = [
     ignored: UNUSED_BY_BACKEND_CLIENTS,
     addedInLoki3: true,
   }),
-  setting("deletion_marker_object_store_prefix", "string", {
+  flagged("deletion_marker_object_store_prefix", "string", {
     default: "",
-    flag: "compactor.deletion-marker-object-store-prefix",
     description: "Prefix from which Loki's retention markers are imported",
     addedInLoki3: true,
   }),

@@ -2,26 +2,31 @@
  * Declares the settings of the query frontend, which receives queries and divides them among the
  * queriers.
  */
-import { ignoreAll, type KeyDefinition, setting, under } from "../key-definition.ts";
+import {
+  ignoreAll,
+  type KeyDefinition,
+  setting,
+  under,
+  withFlagPrefix,
+} from "../key-definition.ts";
 import { grpcClient, tls } from "./grpc-client.ts";
 import { IPV6_ALWAYS_ON } from "./shared-reasons.ts";
+
+const flagged = withFlagPrefix("frontend.");
 
 const UNUSED_BY_FRONTEND = "the query frontend does not use it";
 
 export const FRONTEND: readonly KeyDefinition[] = [
-  setting("log_queries_longer_than", "duration", {
+  flagged("log_queries_longer_than", "duration", {
     default: "0s",
-    flag: "frontend.log-queries-longer-than",
     description: "Logs queries slower than this; 0 logs none",
   }),
-  setting("max_body_size", "int", {
+  flagged("max_body_size", "int", {
     default: "10485760",
-    flag: "frontend.max-body-size",
     description: "Largest query request body, in bytes",
   }),
-  setting("query_stats_enabled", "bool", {
+  flagged("query_stats_enabled", "bool", {
     default: "false",
-    flag: "frontend.query-stats-enabled",
     ignored: UNUSED_BY_FRONTEND,
   }),
   setting("max_outstanding_per_tenant", "int", {
@@ -34,35 +39,29 @@ export const FRONTEND: readonly KeyDefinition[] = [
     flag: "query-frontend.querier-forget-delay",
     ignored: UNUSED_BY_FRONTEND,
   }),
-  setting("scheduler_address", "string", {
+  flagged("scheduler_address", "string", {
     default: "",
-    flag: "frontend.scheduler-address",
     description: "gRPC address of the query schedulers",
   }),
-  setting("scheduler_dns_lookup_period", "duration", {
+  flagged("scheduler_dns_lookup_period", "duration", {
     default: "10s",
-    flag: "frontend.scheduler-dns-lookup-period",
     description: "How often `scheduler_address` is resolved",
   }),
-  setting("scheduler_worker_concurrency", "int", {
+  flagged("scheduler_worker_concurrency", "int", {
     default: "5",
-    flag: "frontend.scheduler-worker-concurrency",
     description: "Parallel streams to each scheduler",
   }),
   ...under("grpc_client_config", grpcClient("frontend.grpc-client-config.", UNUSED_BY_FRONTEND)),
-  setting("graceful_shutdown_timeout", "duration", {
+  flagged("graceful_shutdown_timeout", "duration", {
     default: "5m",
-    flag: "frontend.graceful-shutdown-timeout",
     ignored: UNUSED_BY_FRONTEND,
   }),
-  setting("instance_interface_names", "strings", {
+  flagged("instance_interface_names", "strings", {
     default: [],
-    flag: "frontend.instance-interface-names",
     description: "Network interfaces searched for the address to advertise",
   }),
-  setting("strict_queries", "bool", {
+  flagged("strict_queries", "bool", {
     default: "true",
-    flag: "frontend.strict-queries",
     description:
       "Makes a query that may lack lines fail, instead of returning a result with warnings",
     lokitsOnly: true,
@@ -73,35 +72,30 @@ export const FRONTEND: readonly KeyDefinition[] = [
     description: "Compresses HTTP responses for clients that accept it",
     loki3Default: "true",
   }),
-  setting("downstream_url", "string", {
+  flagged("downstream_url", "string", {
     default: "",
-    flag: "frontend.downstream-url",
     description: "Sends queries to this HTTP URL instead of a queue",
   }),
-  setting("tail_proxy_url", "string", {
+  flagged("tail_proxy_url", "string", {
     default: "",
-    flag: "frontend.tail-proxy-url",
     description: "URL of the querier that serves live tails",
   }),
   ...under(
     "tail_tls_config",
     ignoreAll(UNUSED_BY_FRONTEND, tls("frontend.tail-tls-config.", UNUSED_BY_FRONTEND)),
   ),
-  setting("log_query_request_headers", "string", {
+  flagged("log_query_request_headers", "string", {
     default: "",
-    flag: "frontend.log-query-request-headers",
     ignored: UNUSED_BY_FRONTEND,
     addedInLoki3: true,
   }),
-  setting("instance_enable_ipv6", "bool", {
+  flagged("instance_enable_ipv6", "bool", {
     default: "false",
-    flag: "frontend.instance-enable-ipv6",
     ignored: IPV6_ALWAYS_ON,
     addedInLoki3: true,
   }),
-  setting("encoding", "string", {
+  flagged("encoding", "string", {
     default: "json",
-    flag: "frontend.encoding",
     ignored: UNUSED_BY_FRONTEND,
     addedInLoki3: true,
   }),

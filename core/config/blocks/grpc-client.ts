@@ -1,8 +1,15 @@
 /** Declares the settings of a gRPC client, and the TLS settings that all kinds of client share. */
-import { ignoreAll, type KeyDefinition, setting, under } from "../key-definition.ts";
+import {
+  ignoreAll,
+  type KeyDefinition,
+  setting,
+  under,
+  withFlagPrefix,
+} from "../key-definition.ts";
 
 /** `ignoredReason` is reported for the keys of the block that lokits does not implement. */
 export function grpcClient(flagPrefix: string, ignoredReason: string): readonly KeyDefinition[] {
+  const flagged = withFlagPrefix(flagPrefix);
   return [
     setting("max_recv_msg_size", "int", {
       default: "104857600",
@@ -14,9 +21,8 @@ export function grpcClient(flagPrefix: string, ignoredReason: string): readonly 
       flag: `${flagPrefix}grpc-max-send-msg-size`,
       description: "Largest gRPC request sent, in bytes",
     }),
-    setting("grpc_compression", "string", {
+    flagged("grpc_compression", "string", {
       default: "",
-      flag: `${flagPrefix}grpc-compression`,
       description: "Compression of gRPC requests, such as `gzip`; empty for none",
     }),
     setting("rate_limit", "float", {
@@ -29,21 +35,18 @@ export function grpcClient(flagPrefix: string, ignoredReason: string): readonly 
       flag: `${flagPrefix}grpc-client-rate-limit-burst`,
       ignored: ignoredReason,
     }),
-    setting("backoff_on_ratelimits", "bool", {
+    flagged("backoff_on_ratelimits", "bool", {
       default: "false",
-      flag: `${flagPrefix}backoff-on-ratelimits`,
       ignored: ignoredReason,
     }),
     ...under("backoff_config", ignoreAll(ignoredReason, backoff(flagPrefix))),
     // The default is 65,535 bytes, the initial flow control window of HTTP/2.
-    setting("initial_stream_window_size", "window", {
+    flagged("initial_stream_window_size", "window", {
       default: "63KiB1023B",
-      flag: `${flagPrefix}initial-stream-window-size`,
       ignored: ignoredReason,
     }),
-    setting("initial_connection_window_size", "window", {
+    flagged("initial_connection_window_size", "window", {
       default: "63KiB1023B",
-      flag: `${flagPrefix}initial-connection-window-size`,
       ignored: ignoredReason,
     }),
     setting("use_gzip_compression", "bool", {
@@ -51,30 +54,25 @@ export function grpcClient(flagPrefix: string, ignoredReason: string): readonly 
       ignored: ignoredReason,
       onlyInReleases: "1.x to 2.2",
     }),
-    setting("tls_enabled", "bool", {
+    flagged("tls_enabled", "bool", {
       default: "false",
-      flag: `${flagPrefix}tls-enabled`,
       description: "Connects with TLS",
     }),
     ...tls(flagPrefix, ignoredReason),
-    setting("connect_timeout", "duration", {
+    flagged("connect_timeout", "duration", {
       default: "5s",
-      flag: `${flagPrefix}connect-timeout`,
       ignored: ignoredReason,
     }),
-    setting("connect_backoff_base_delay", "duration", {
+    flagged("connect_backoff_base_delay", "duration", {
       default: "1s",
-      flag: `${flagPrefix}connect-backoff-base-delay`,
       ignored: ignoredReason,
     }),
-    setting("connect_backoff_max_delay", "duration", {
+    flagged("connect_backoff_max_delay", "duration", {
       default: "5s",
-      flag: `${flagPrefix}connect-backoff-max-delay`,
       ignored: ignoredReason,
     }),
-    setting("cluster_validation.label", "string", {
+    flagged("cluster_validation.label", "string", {
       default: "",
-      flag: `${flagPrefix}cluster-validation.label`,
       ignored: ignoredReason,
       addedInLoki3: true,
     }),
@@ -100,30 +98,26 @@ export function tls(flagPrefix: string, ignoredReason: string): readonly KeyDefi
 
 /** The TLS settings with which a client identifies itself and its peer. */
 export function tlsIdentity(flagPrefix: string): readonly KeyDefinition[] {
+  const flagged = withFlagPrefix(flagPrefix);
   return [
-    setting("tls_cert_path", "string", {
+    flagged("tls_cert_path", "string", {
       default: "",
-      flag: `${flagPrefix}tls-cert-path`,
       description: "PEM file with the certificate presented to the peer",
     }),
-    setting("tls_key_path", "string", {
+    flagged("tls_key_path", "string", {
       default: "",
-      flag: `${flagPrefix}tls-key-path`,
       description: "PEM file with the private key for `tls_cert_path`",
     }),
-    setting("tls_ca_path", "string", {
+    flagged("tls_ca_path", "string", {
       default: "",
-      flag: `${flagPrefix}tls-ca-path`,
       description: "PEM file with the CA certificates used to verify the peer",
     }),
-    setting("tls_server_name", "string", {
+    flagged("tls_server_name", "string", {
       default: "",
-      flag: `${flagPrefix}tls-server-name`,
       description: "Name expected in the peer's certificate, if not its host name",
     }),
-    setting("tls_insecure_skip_verify", "bool", {
+    flagged("tls_insecure_skip_verify", "bool", {
       default: "false",
-      flag: `${flagPrefix}tls-insecure-skip-verify`,
       description: "Accepts any certificate from the peer. Unsafe outside tests",
     }),
   ];

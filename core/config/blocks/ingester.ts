@@ -3,10 +3,19 @@
  * flushes chunks, its write-ahead log (WAL), and how it joins the ring.
  */
 
-import { ignored, type KeyDefinition, markAll, setting, under } from "../key-definition.ts";
+import {
+  ignored,
+  type KeyDefinition,
+  markAll,
+  setting,
+  under,
+  withFlagPrefix,
+} from "../key-definition.ts";
 import { backoff } from "./grpc-client.ts";
 import { kvstore } from "./kvstore.ts";
 import { IPV6_ALWAYS_ON } from "./shared-reasons.ts";
+
+const flagged = withFlagPrefix("ingester.");
 
 const UNUSED_BY_INGESTER = "the ingester does not use it";
 const SINGLE_INDEX = "in-memory streams share one index and are never transferred";
@@ -118,9 +127,8 @@ export const INGESTER: readonly KeyDefinition[] = [
     description:
       "Address advertised to other members; taken from the network interfaces unless set",
   }),
-  setting("lifecycler.port", "int", {
+  flagged("lifecycler.port", "int", {
     default: "0",
-    flag: "ingester.lifecycler.port",
     description: "Port advertised to other members; 0 for the gRPC port",
   }),
   setting("lifecycler.id", "string", {
@@ -128,25 +136,21 @@ export const INGESTER: readonly KeyDefinition[] = [
     flag: "ingester.lifecycler.ID",
     description: "This member's name in the ring; the host name unless set",
   }),
-  setting("max_transfer_retries", "int", {
+  flagged("max_transfer_retries", "int", {
     default: "0",
-    flag: "ingester.max-transfer-retries",
     ignored: SINGLE_INDEX,
     removedInLoki3: true,
   }),
-  setting("concurrent_flushes", "int", {
+  flagged("concurrent_flushes", "int", {
     default: "32",
-    flag: "ingester.concurrent-flushes",
     description: "Number of flushes that run at once",
   }),
-  setting("flush_check_period", "duration", {
+  flagged("flush_check_period", "duration", {
     default: "30s",
-    flag: "ingester.flush-check-period",
     description: "How often streams are checked for chunks to flush",
   }),
-  setting("flush_op_timeout", "duration", {
+  flagged("flush_op_timeout", "duration", {
     default: "10m",
-    flag: "ingester.flush-op-timeout",
     ignored: FLUSH_RETRIED,
   }),
   setting("chunk_retain_period", "duration", {
@@ -165,53 +169,45 @@ export const INGESTER: readonly KeyDefinition[] = [
     flag: "ingester.chunks-block-size",
     description: "Uncompressed bytes per block, the unit that a query decompresses",
   }),
-  setting("chunk_target_size", "int", {
+  flagged("chunk_target_size", "int", {
     default: "1572864",
-    flag: "ingester.chunk-target-size",
     description:
       "Compressed bytes at which a chunk is full. They are estimated from the size of its lines",
   }),
   // Loki defaults to gzip, which is 6% smaller but half as fast to write and read. Loki reads both.
-  setting("chunk_encoding", "string", {
+  flagged("chunk_encoding", "string", {
     default: "zstd",
-    flag: "ingester.chunk-encoding",
     description: "Compression of new chunks, such as `zstd`, `snappy`, `gzip` or `lz4`",
   }),
-  setting("max_chunk_age", "duration", {
+  flagged("max_chunk_age", "duration", {
     default: "2h",
-    flag: "ingester.max-chunk-age",
     description:
       "A chunk is due when it spans this much time, and a small one may wait an eighth longer. Half of this value is how far a line may lag behind the newest line of its stream",
   }),
-  setting("accept_late_lines", "bool", {
+  flagged("accept_late_lines", "bool", {
     default: "false",
-    flag: "ingester.accept-late-lines",
     description:
       "Accepts lines that are more than half of `max_chunk_age` behind the newest line of their stream, and stores them in separate chunks. On in the default server",
     lokitsOnly: true,
   }),
-  setting("shutdown_flush_timeout", "duration", {
+  flagged("shutdown_flush_timeout", "duration", {
     default: "0s",
-    flag: "ingester.shutdown-flush-timeout",
     description:
       "How long a flush at shutdown keeps trying while the store fails. Set it a little below the supervisor's grace period; 0 tries once. With `membership: cluster`, the ingester first keeps serving for up to two thirds of this time while the others need it for a quorum",
     lokitsOnly: true,
   }),
-  setting("autoforget_unhealthy", "bool", {
+  flagged("autoforget_unhealthy", "bool", {
     default: "false",
-    flag: "ingester.autoforget-unhealthy",
     description: "Removes ingesters from the ring after `heartbeat_timeout`",
   }),
-  setting("sync_period", "duration", {
+  flagged("sync_period", "duration", {
     default: "0s",
-    flag: "ingester.sync-period",
     description:
       "With replication, also cuts chunks at this period, so that replicas cut alike; 0 for none",
     loki3Default: "1h",
   }),
-  setting("sync_min_utilization", "float", {
+  flagged("sync_min_utilization", "float", {
     default: "0",
-    flag: "ingester.sync-min-utilization",
     description: "`sync_period` cuts only chunks that are fuller than this fraction",
     loki3Default: "0.1",
   }),
@@ -220,9 +216,8 @@ export const INGESTER: readonly KeyDefinition[] = [
     flag: "ingester.max-ignored-stream-errors",
     description: "Maximum number of rejected lines per stream that a push's error response lists",
   }),
-  setting("query_store_max_look_back_period", "duration", {
+  flagged("query_store_max_look_back_period", "duration", {
     default: "0s",
-    flag: "ingester.query-store-max-look-back-period",
     ignored: NO_DELEGATION,
   }),
   setting("wal.enabled", "bool", {
@@ -259,9 +254,8 @@ export const INGESTER: readonly KeyDefinition[] = [
     description:
       "Memory at which WAL replay flushes lines that it cannot write to the disk. The memory limit may make it do so earlier",
   }),
-  setting("index_shards", "int", {
+  flagged("index_shards", "int", {
     default: "32",
-    flag: "ingester.index-shards",
     ignored: SINGLE_INDEX,
   }),
   setting("max_dropped_streams", "int", {
@@ -270,9 +264,8 @@ export const INGESTER: readonly KeyDefinition[] = [
     ignored:
       "a live tail that falls behind reports its dropped lines, whatever the number of streams",
   }),
-  setting("shutdown_marker_path", "string", {
+  flagged("shutdown_marker_path", "string", {
     default: "",
-    flag: "ingester.shutdown-marker-path",
     description: "Directory of the marker that `/ingester/prepare_shutdown` writes",
   }),
   ...markAll(
@@ -287,15 +280,13 @@ export const INGESTER: readonly KeyDefinition[] = [
       "Used fraction of the WAL's disk at which pushes are rejected; 0 disables the check",
     addedInLoki3: true,
   }),
-  setting("owned_streams_check_interval", "duration", {
+  flagged("owned_streams_check_interval", "duration", {
     default: "30s",
-    flag: "ingester.owned-streams-check-interval",
     ignored: UNUSED_BY_INGESTER,
     addedInLoki3: true,
   }),
-  setting("delegate_stream_limits_enabled", "bool", {
+  flagged("delegate_stream_limits_enabled", "bool", {
     default: "false",
-    flag: "ingester.delegate-stream-limits-enabled",
     ignored: NO_DELEGATION,
     addedInLoki3: true,
   }),

@@ -2,7 +2,7 @@
  * Declares the settings of a hash ring, through which the processes of one component find each
  * other: the key-value store that holds the ring, and this process's identity in it.
  */
-import { type KeyDefinition, markAll, setting, under } from "../key-definition.ts";
+import { type KeyDefinition, markAll, setting, under, withFlagPrefix } from "../key-definition.ts";
 import { tls } from "./grpc-client.ts";
 import { IPV6_ALWAYS_ON } from "./shared-reasons.ts";
 
@@ -75,26 +75,23 @@ function heartbeat(flagPrefix: string, period: string): readonly KeyDefinition[]
 }
 
 function instance(flagPrefix: string): readonly KeyDefinition[] {
+  const flagged = withFlagPrefix(flagPrefix);
   return [
-    setting("instance_id", "string", {
+    flagged("instance_id", "string", {
       default: "",
-      flag: `${flagPrefix}instance-id`,
       description: "This member's name in the ring; the host name unless set",
     }),
-    setting("instance_port", "int", {
+    flagged("instance_port", "int", {
       default: "0",
-      flag: `${flagPrefix}instance-port`,
       description: "Port advertised to other members; 0 for the gRPC port",
     }),
-    setting("instance_addr", "string", {
+    flagged("instance_addr", "string", {
       default: "",
-      flag: `${flagPrefix}instance-addr`,
       description:
         "Address advertised to other members; taken from the network interfaces unless set",
     }),
-    setting("instance_enable_ipv6", "bool", {
+    flagged("instance_enable_ipv6", "bool", {
       default: "false",
-      flag: `${flagPrefix}instance-enable-ipv6`,
       ignored: IPV6_ALWAYS_ON,
     }),
   ];
@@ -117,6 +114,7 @@ export function kvstore(
   defaultKeyPrefix = "collectors/",
   backendFlagPrefix: string = flagPrefix,
 ): readonly KeyDefinition[] {
+  const flagged = withFlagPrefix(backendFlagPrefix);
   return [
     setting("store", "string", {
       default: "consul",
@@ -130,39 +128,35 @@ export function kvstore(
     }),
     ...under("consul", consul(`${backendFlagPrefix}consul.`)),
     ...under("etcd", etcd(`${backendFlagPrefix}etcd.`)),
-    setting("multi.primary", "string", {
+    flagged("multi.primary", "string", {
       default: "",
-      flag: `${backendFlagPrefix}multi.primary`,
       ignored: SINGLE_RING_STORE,
     }),
-    setting("multi.secondary", "string", {
+    flagged("multi.secondary", "string", {
       default: "",
-      flag: `${backendFlagPrefix}multi.secondary`,
       ignored: SINGLE_RING_STORE,
     }),
-    setting("multi.mirror_enabled", "bool", {
+    flagged("multi.mirror_enabled", "bool", {
       default: "false",
-      flag: `${backendFlagPrefix}multi.mirror-enabled`,
       ignored: SINGLE_RING_STORE,
     }),
-    setting("multi.mirror_timeout", "duration", {
+    flagged("multi.mirror_timeout", "duration", {
       default: "2s",
-      flag: `${backendFlagPrefix}multi.mirror-timeout`,
       ignored: SINGLE_RING_STORE,
     }),
   ];
 }
 
 function consul(flagPrefix: string): readonly KeyDefinition[] {
+  const flagged = withFlagPrefix(flagPrefix);
   return [
     setting("host", "string", {
       default: "localhost:8500",
       flag: `${flagPrefix}hostname`,
       description: "Consul's `host:port`",
     }),
-    setting("acl_token", "secret", {
+    flagged("acl_token", "secret", {
       default: "",
-      flag: `${flagPrefix}acl-token`,
       description: "Consul ACL token; empty to take it from Consul's environment variables",
     }),
     setting("http_client_timeout", "duration", {
@@ -170,60 +164,51 @@ function consul(flagPrefix: string): readonly KeyDefinition[] {
       flag: `${flagPrefix}client-timeout`,
       description: "Timeout of a request to Consul",
     }),
-    setting("consistent_reads", "bool", {
+    flagged("consistent_reads", "bool", {
       default: "false",
-      flag: `${flagPrefix}consistent-reads`,
       description: "Uses Consul's consistent read mode",
     }),
-    setting("watch_rate_limit", "float", {
+    flagged("watch_rate_limit", "float", {
       default: "1",
-      flag: `${flagPrefix}watch-rate-limit`,
       ignored: SINGLE_RING_STORE,
     }),
-    setting("watch_burst_size", "int", {
+    flagged("watch_burst_size", "int", {
       default: "1",
-      flag: `${flagPrefix}watch-burst-size`,
       ignored: SINGLE_RING_STORE,
     }),
-    setting("cas_retry_delay", "duration", {
+    flagged("cas_retry_delay", "duration", {
       default: "1s",
-      flag: `${flagPrefix}cas-retry-delay`,
       ignored: SINGLE_RING_STORE,
     }),
   ];
 }
 
 function etcd(flagPrefix: string): readonly KeyDefinition[] {
+  const flagged = withFlagPrefix(flagPrefix);
   return [
-    setting("endpoints", "strings", {
+    flagged("endpoints", "strings", {
       default: [],
-      flag: `${flagPrefix}endpoints`,
       description: "Addresses of the etcd servers",
     }),
-    setting("dial_timeout", "duration", {
+    flagged("dial_timeout", "duration", {
       default: "10s",
-      flag: `${flagPrefix}dial-timeout`,
       description: "Timeout of a request to etcd",
     }),
-    setting("max_retries", "int", {
+    flagged("max_retries", "int", {
       default: "10",
-      flag: `${flagPrefix}max-retries`,
       ignored: SINGLE_RING_STORE,
     }),
-    setting("tls_enabled", "bool", {
+    flagged("tls_enabled", "bool", {
       default: "false",
-      flag: `${flagPrefix}tls-enabled`,
       description: "Connects with TLS",
     }),
     ...tls(flagPrefix, SINGLE_RING_STORE),
-    setting("username", "string", {
+    flagged("username", "string", {
       default: "",
-      flag: `${flagPrefix}username`,
       description: "User name for etcd",
     }),
-    setting("password", "secret", {
+    flagged("password", "secret", {
       default: "",
-      flag: `${flagPrefix}password`,
       description: "Password for etcd",
     }),
   ];

@@ -11,8 +11,10 @@ import {
   SHARD_STREAMS_TABLE,
 } from "../../model/limit-table.ts";
 import { msToNs } from "../../model/time.ts";
-import { type KeyDefinition, markAll, setting } from "../key-definition.ts";
+import { type KeyDefinition, markAll, setting, withFlagPrefix } from "../key-definition.ts";
 import { printSize } from "../sizes.ts";
+
+const flagged = withFlagPrefix("limits.");
 
 const AUTOMATIC_SHARDS = "tsdb_max_bytes_per_shard determines the number of shards";
 const NO_SPLITTING = "lokits does not split these queries";
@@ -230,9 +232,8 @@ const LOKI_3_LIMITS: readonly KeyDefinition[] = [
     flag: "ingester.use-owned-stream-count",
     ignored: "all streams in memory count",
   }),
-  setting("tsdb_sharding_strategy", "string", {
+  flagged("tsdb_sharding_strategy", "string", {
     default: "power_of_two",
-    flag: "limits.tsdb-sharding-strategy",
     ignored: AUTOMATIC_SHARDS,
   }),
   setting("tsdb_precompute_chunks", "bool", {
@@ -318,9 +319,8 @@ const LOKI_3_LIMITS: readonly KeyDefinition[] = [
     description:
       "Times until which pushes are rejected, by policy name; `*` is streams without a policy",
   }),
-  setting("block_ingestion_until", "string", {
+  flagged("block_ingestion_until", "string", {
     default: "0",
-    flag: "limits.block-ingestion-until",
     description: "Time (RFC 3339) until which the tenant's pushes are rejected",
   }),
   setting("policy_enforced_labels", "free", {
@@ -339,14 +339,12 @@ const LOKI_3_LIMITS: readonly KeyDefinition[] = [
     flag: "limits.pattern-ingester-tokenizable-json-fields",
     ignored: WHOLE_LINES,
   }),
-  setting("pattern_ingester_tokenizable_json_fields_append", "string", {
+  flagged("pattern_ingester_tokenizable_json_fields_append", "string", {
     default: "",
-    flag: "limits.pattern-ingester-tokenizable-json-fields-append",
     ignored: WHOLE_LINES,
   }),
-  setting("pattern_ingester_tokenizable_json_fields_delete", "string", {
+  flagged("pattern_ingester_tokenizable_json_fields_delete", "string", {
     default: "",
-    flag: "limits.pattern-ingester-tokenizable-json-fields-delete",
     ignored: WHOLE_LINES,
   }),
   setting("metric_aggregation_enabled", "bool", {
@@ -354,19 +352,16 @@ const LOKI_3_LIMITS: readonly KeyDefinition[] = [
     flag: "limits.aggregation-enabled",
     ignored: NO_PATTERN_STORE,
   }),
-  setting("pattern_persistence_enabled", "bool", {
+  flagged("pattern_persistence_enabled", "bool", {
     default: "false",
-    flag: "limits.pattern-persistence-enabled",
     ignored: NO_PATTERN_STORE,
   }),
-  setting("pattern_persistence_granularity", "span", {
+  flagged("pattern_persistence_granularity", "span", {
     default: "0s",
-    flag: "limits.pattern-persistence-granularity",
     ignored: NO_PATTERN_STORE,
   }),
-  setting("pattern_rate_threshold", "float", {
+  flagged("pattern_rate_threshold", "float", {
     default: "1",
-    flag: "limits.pattern-rate-threshold",
     ignored: NO_PATTERN_STORE,
   }),
   setting("policy_override_limits", "free", {
@@ -388,19 +383,16 @@ const LOKI_3_LIMITS: readonly KeyDefinition[] = [
     default: "",
     ignored: STORE_WIDE_ENCRYPTION,
   }),
-  setting("max_scan_task_parallelism", "int", {
+  flagged("max_scan_task_parallelism", "int", {
     default: "0",
-    flag: "limits.max-scan-task-parallelism",
     ignored: ONE_ENGINE,
   }),
-  setting("debug_engine_tasks", "bool", {
+  flagged("debug_engine_tasks", "bool", {
     default: "false",
-    flag: "limits.debug-engine-tasks",
     ignored: ONE_ENGINE,
   }),
-  setting("debug_engine_streams", "bool", {
+  flagged("debug_engine_streams", "bool", {
     default: "false",
-    flag: "limits.debug-engine-streams",
     ignored: ONE_ENGINE,
   }),
 ];

@@ -2,39 +2,36 @@
  * Declares the settings of `pattern_ingester`, the Loki 3 feature that groups similar log lines
  * into patterns as they are ingested.
  */
-import { ignored, type KeyDefinition, setting } from "../key-definition.ts";
+import { ignored, type KeyDefinition, withFlagPrefix } from "../key-definition.ts";
+
+const flagged = withFlagPrefix("pattern-ingester.");
 
 const IN_MEMORY_ONLY =
   "patterns are kept in memory only, and their ring takes the settings of ingester.lifecycler";
 
 export const PATTERN_INGESTER: readonly KeyDefinition[] = [
-  setting("enabled", "bool", {
+  flagged("enabled", "bool", {
     default: "false",
-    flag: "pattern-ingester.enabled",
     description: "Detects line patterns during ingestion, for Logs Drilldown and the patterns API",
     addedInLoki3: true,
   }),
-  setting("max_clusters", "int", {
+  flagged("max_clusters", "int", {
     default: "300",
-    flag: "pattern-ingester.max-clusters",
     description: "Patterns kept per stream",
     addedInLoki3: true,
   }),
-  setting("max_allowed_line_length", "int", {
+  flagged("max_allowed_line_length", "int", {
     default: "3000",
-    flag: "pattern-ingester.max-allowed-line-length",
     description: "Maximum size of a line that is used for pattern detection, in bytes",
     addedInLoki3: true,
   }),
-  setting("retain_for", "duration", {
+  flagged("retain_for", "duration", {
     default: "3h",
-    flag: "pattern-ingester.retain-for",
     description: "How long pattern counts stay in memory",
     addedInLoki3: true,
   }),
-  setting("max_memory", "size", {
+  flagged("max_memory", "size", {
     default: "128MB",
-    flag: "pattern-ingester.max-memory",
     description:
       "Memory for the patterns of all tenants; the least recently seen are evicted. The default is at most a quarter of the memory budget",
     lokitsOnly: true,

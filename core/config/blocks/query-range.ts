@@ -8,8 +8,11 @@ import {
   type KeyMetadata,
   setting,
   under,
+  withFlagPrefix,
 } from "../key-definition.ts";
 import { cache } from "./cache.ts";
+
+const flagged = withFlagPrefix("querier.");
 
 const UNUSED_BY_FRONTEND = "the query frontend does not use it";
 
@@ -26,9 +29,8 @@ export const QUERY_RANGE: readonly KeyDefinition[] = [
     description: "Rounds a metric query's start and end to multiples of its step",
   }),
   ...under("results_cache", resultsCache("frontend.")),
-  setting("cache_results", "bool", {
+  flagged("cache_results", "bool", {
     default: "false",
-    flag: "querier.cache-results",
     description: "Makes the query frontend cache metric results and empty log results",
   }),
   setting("max_retries", "int", {
@@ -36,9 +38,8 @@ export const QUERY_RANGE: readonly KeyDefinition[] = [
     flag: "querier.max-retries-per-request",
     description: "Attempts that a frontend makes for each subquery",
   }),
-  setting("parallelise_shardable_queries", "bool", {
+  flagged("parallelise_shardable_queries", "bool", {
     default: "true",
-    flag: "querier.parallelise-shardable-queries",
     description: "A frontend divides large queries by stream among queriers",
   }),
   setting("forward_headers_list", "strings", {
@@ -53,29 +54,25 @@ export const QUERY_RANGE: readonly KeyDefinition[] = [
     ignored: UNUSED_BY_FRONTEND,
     removedInLoki3: true,
   }),
-  setting("cache_index_stats_results", "bool", {
+  flagged("cache_index_stats_results", "bool", {
     default: "false",
-    flag: "querier.cache-index-stats-results",
     description: "Makes the query frontend cache index statistics",
     loki3Default: "true",
   }),
   ...under("index_stats_results_cache", resultsCache("frontend.index-stats-results-cache.")),
-  setting("shard_aggregations", "string", {
+  flagged("shard_aggregations", "string", {
     default: "",
-    flag: "querier.shard-aggregations",
     ignored: UNUSED_BY_FRONTEND,
     addedInLoki3: true,
   }),
-  setting("cache_volume_results", "bool", {
+  flagged("cache_volume_results", "bool", {
     default: "true",
-    flag: "querier.cache-volume-results",
     description: "Makes the query frontend cache volumes",
     addedInLoki3: true,
   }),
   ...under("volume_results_cache", resultsCache("frontend.volume-results-cache.", LOKI_3)),
-  setting("cache_instant_metric_results", "bool", {
+  flagged("cache_instant_metric_results", "bool", {
     default: "false",
-    flag: "querier.cache-instant-metric-results",
     ignored: UNUSED_BY_FRONTEND,
     addedInLoki3: true,
   }),
@@ -92,22 +89,19 @@ export const QUERY_RANGE: readonly KeyDefinition[] = [
     ignored: UNUSED_BY_FRONTEND,
     addedInLoki3: true,
   }),
-  setting("instant_metric_query_split_align", "bool", {
+  flagged("instant_metric_query_split_align", "bool", {
     default: "false",
-    flag: "querier.instant-metric-query-split-align",
     ignored: UNUSED_BY_FRONTEND,
     addedInLoki3: true,
   }),
-  setting("cache_series_results", "bool", {
+  flagged("cache_series_results", "bool", {
     default: "true",
-    flag: "querier.cache-series-results",
     description: "Makes the query frontend cache series lists",
     addedInLoki3: true,
   }),
   ...under("series_results_cache", resultsCache("frontend.series-results-cache.", LOKI_3)),
-  setting("cache_label_results", "bool", {
+  flagged("cache_label_results", "bool", {
     default: "true",
-    flag: "querier.cache-label-results",
     description: "Makes the query frontend cache label names and values",
     addedInLoki3: true,
   }),

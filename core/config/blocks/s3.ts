@@ -2,9 +2,10 @@
  * Declares the settings of an S3 bucket. They appear in `storage_config.aws`, `common.storage.s3`
  * and `ruler.storage.s3`, each time with a different prefix for the command-line flags.
  */
-import { type KeyDefinition, setting } from "../key-definition.ts";
+import { type KeyDefinition, setting, withFlagPrefix } from "../key-definition.ts";
 
 export function s3(flagPrefix: string): readonly KeyDefinition[] {
+  const flagged = withFlagPrefix(`${flagPrefix}s3.`);
   return [
     setting("s3", "url", {
       flag: `${flagPrefix}s3.url`,
@@ -23,39 +24,32 @@ export function s3(flagPrefix: string): readonly KeyDefinition[] {
       description:
         "Name of the bucket, or several separated by commas, over which objects are spread",
     }),
-    setting("endpoint", "string", {
+    flagged("endpoint", "string", {
       default: "",
-      flag: `${flagPrefix}s3.endpoint`,
       description: "Address of the storage service, if not the provider's default",
     }),
-    setting("region", "string", {
+    flagged("region", "string", {
       default: "",
-      flag: `${flagPrefix}s3.region`,
       description: "Region of the bucket",
     }),
-    setting("access_key_id", "string", {
+    flagged("access_key_id", "string", {
       default: "",
-      flag: `${flagPrefix}s3.access-key-id`,
       description: "Access key ID",
     }),
-    setting("secret_access_key", "secret", {
+    flagged("secret_access_key", "secret", {
       default: "",
-      flag: `${flagPrefix}s3.secret-access-key`,
       description: "Secret of the access key",
     }),
-    setting("session_token", "secret", {
+    flagged("session_token", "secret", {
       default: "",
-      flag: `${flagPrefix}s3.session-token`,
       description: "Session token of temporary credentials",
     }),
-    setting("insecure", "bool", {
+    flagged("insecure", "bool", {
       default: "false",
-      flag: `${flagPrefix}s3.insecure`,
       description: "Uses HTTP instead of HTTPS",
     }),
-    setting("sse_encryption", "bool", {
+    flagged("sse_encryption", "bool", {
       default: "false",
-      flag: `${flagPrefix}s3.sse-encryption`,
       description: "Older form of `sse.type: SSE-S3`",
       removedInLoki3: true,
     }),
@@ -105,29 +99,24 @@ export function s3(flagPrefix: string): readonly KeyDefinition[] {
         "URL of the STS service that exchanges a web identity token for credentials; AWS by default",
       lokitsOnly: true,
     }),
-    setting("signature_version", "string", {
+    flagged("signature_version", "string", {
       default: "v4",
-      flag: `${flagPrefix}s3.signature-version`,
       description: "Request signature version; leave it at `v4`",
     }),
-    setting("storage_class", "string", {
+    flagged("storage_class", "string", {
       default: "STANDARD",
-      flag: `${flagPrefix}s3.storage-class`,
       description: "S3 storage class of new objects",
     }),
-    setting("sse.type", "string", {
+    flagged("sse.type", "string", {
       default: "",
-      flag: `${flagPrefix}s3.sse.type`,
       description: "Server-side encryption: `SSE-S3` or `SSE-KMS`",
     }),
-    setting("sse.kms_key_id", "string", {
+    flagged("sse.kms_key_id", "string", {
       default: "",
-      flag: `${flagPrefix}s3.sse.kms-key-id`,
       description: "KMS key for `SSE-KMS`",
     }),
-    setting("sse.kms_encryption_context", "string", {
+    flagged("sse.kms_encryption_context", "string", {
       default: "",
-      flag: `${flagPrefix}s3.sse.kms-encryption-context`,
       description: "KMS encryption context, as JSON",
     }),
     setting("backoff_config.min_period", "duration", {
@@ -145,15 +134,13 @@ export function s3(flagPrefix: string): readonly KeyDefinition[] {
       flag: `${flagPrefix}s3.max-retries`,
       description: "Maximum number of attempts for a request",
     }),
-    setting("chunk_delimiter", "string", {
+    flagged("chunk_delimiter", "string", {
       default: "",
-      flag: `${flagPrefix}s3.chunk-delimiter`,
       description: "Replaces the colons in the names of chunk objects",
       addedInLoki3: true,
     }),
-    setting("disable_dualstack", "bool", {
+    flagged("disable_dualstack", "bool", {
       default: "false",
-      flag: `${flagPrefix}s3.disable-dualstack`,
       ignored: "the endpoint determines the IP version",
       addedInLoki3: true,
     }),

@@ -2,26 +2,25 @@
  * Declares the settings of the `server` block: the HTTP and gRPC listeners, their TLS and request
  * limits, and the server's own log. `ignored` gives the reason why a Loki setting has no effect.
  */
-import { type KeyDefinition, setting, under } from "../key-definition.ts";
+import { type KeyDefinition, setting, under, withFlagPrefix } from "../key-definition.ts";
+
+const flagged = withFlagPrefix("server.");
 
 const GRPC_DEFAULTS = "gRPC connections use the library's defaults";
 const NO_REQUEST_DETAILS = "request headers and addresses are not logged or traced";
 const NO_CLUSTER_LABEL = "requests carry no cluster label; use auth and cluster_auth";
 
 export const SERVER: readonly KeyDefinition[] = [
-  setting("http_listen_network", "string", {
+  flagged("http_listen_network", "string", {
     default: "tcp",
-    flag: "server.http-listen-network",
     ignored: "the listener takes TCP, IPv4 and IPv6",
   }),
-  setting("http_listen_address", "string", {
+  flagged("http_listen_address", "string", {
     default: "",
-    flag: "server.http-listen-address",
     description: "Address of the HTTP listener; empty for all interfaces",
   }),
-  setting("http_listen_port", "int", {
+  flagged("http_listen_port", "int", {
     default: "3100",
-    flag: "server.http-listen-port",
     description: "HTTP port; 0 picks a free one",
   }),
   setting("http_listen_conn_limit", "int", {
@@ -29,19 +28,16 @@ export const SERVER: readonly KeyDefinition[] = [
     flag: "server.http-conn-limit",
     ignored: "connections are not limited; pushes and queries have their own limits",
   }),
-  setting("grpc_listen_network", "string", {
+  flagged("grpc_listen_network", "string", {
     default: "tcp",
-    flag: "server.grpc-listen-network",
     ignored: GRPC_DEFAULTS,
   }),
-  setting("grpc_listen_address", "string", {
+  flagged("grpc_listen_address", "string", {
     default: "",
-    flag: "server.grpc-listen-address",
     description: "Address of the gRPC listener between cluster members; empty for all interfaces",
   }),
-  setting("grpc_listen_port", "int", {
+  flagged("grpc_listen_port", "int", {
     default: "9095",
-    flag: "server.grpc-listen-port",
     description: "gRPC port",
   }),
   setting("grpc_listen_conn_limit", "int", {
@@ -49,26 +45,22 @@ export const SERVER: readonly KeyDefinition[] = [
     flag: "server.grpc-conn-limit",
     ignored: GRPC_DEFAULTS,
   }),
-  setting("tls_cipher_suites", "string", {
+  flagged("tls_cipher_suites", "string", {
     default: "",
-    flag: "server.tls-cipher-suites",
     description: "Allowed cipher suites by their Go names, separated by commas",
   }),
-  setting("tls_min_version", "string", {
+  flagged("tls_min_version", "string", {
     default: "",
-    flag: "server.tls-min-version",
     description: "Oldest TLS version allowed: `VersionTLS12` or `VersionTLS13`",
   }),
   ...under("http_tls_config", listenerTls("server.http-tls-")),
   ...under("grpc_tls_config", listenerTls("server.grpc-tls-")),
-  setting("register_instrumentation", "bool", {
+  flagged("register_instrumentation", "bool", {
     default: "true",
-    flag: "server.register-instrumentation",
     ignored: "/metrics is always served; auth.open_paths controls access to it",
   }),
-  setting("graceful_shutdown_timeout", "duration", {
+  flagged("graceful_shutdown_timeout", "duration", {
     default: "30s",
-    flag: "server.graceful-shutdown-timeout",
     description: "Time allowed for an orderly shutdown",
   }),
   setting("http_server_read_timeout", "duration", {
@@ -147,29 +139,24 @@ export const SERVER: readonly KeyDefinition[] = [
     flag: "log.level",
     description: "Lowest level logged: `debug`, `info`, `warn` or `error`",
   }),
-  setting("log_source_ips_enabled", "bool", {
+  flagged("log_source_ips_enabled", "bool", {
     default: "false",
-    flag: "server.log-source-ips-enabled",
     ignored: "client addresses are logged only for failed authentication",
   }),
-  setting("log_source_ips_header", "string", {
+  flagged("log_source_ips_header", "string", {
     default: "",
-    flag: "server.log-source-ips-header",
     ignored: NO_REQUEST_DETAILS,
   }),
-  setting("log_source_ips_regex", "string", {
+  flagged("log_source_ips_regex", "string", {
     default: "",
-    flag: "server.log-source-ips-regex",
     ignored: NO_REQUEST_DETAILS,
   }),
-  setting("log_request_headers", "bool", {
+  flagged("log_request_headers", "bool", {
     default: "false",
-    flag: "server.log-request-headers",
     ignored: "request headers are not logged",
   }),
-  setting("log_request_at_info_level_enabled", "bool", {
+  flagged("log_request_at_info_level_enabled", "bool", {
     default: "false",
-    flag: "server.log-request-at-info-level-enabled",
     description: "Logs successful requests at `info` instead of `debug`",
   }),
   setting("log_request_exclude_headers_list", "string", {
@@ -182,21 +169,18 @@ export const SERVER: readonly KeyDefinition[] = [
     flag: "server.path-prefix",
     description: "URL prefix of all routes, such as `/logs`",
   }),
-  setting("grpc_collect_max_streams_by_conn", "bool", {
+  flagged("grpc_collect_max_streams_by_conn", "bool", {
     default: "true",
-    flag: "server.grpc-collect-max-streams-by-conn",
     ignored: GRPC_DEFAULTS,
     addedInLoki3: true,
   }),
-  setting("proxy_protocol_enabled", "bool", {
+  flagged("proxy_protocol_enabled", "bool", {
     default: "false",
-    flag: "server.proxy-protocol-enabled",
     addedInLoki3: true,
     ignored: "list proxies in server.trusted_proxies",
   }),
-  setting("report_grpc_codes_in_instrumentation_label_enabled", "bool", {
+  flagged("report_grpc_codes_in_instrumentation_label_enabled", "bool", {
     default: "false",
-    flag: "server.report-grpc-codes-in-instrumentation-label-enabled",
     ignored: "the status labels of gRPC metrics are not configurable",
     addedInLoki3: true,
   }),
@@ -206,9 +190,8 @@ export const SERVER: readonly KeyDefinition[] = [
     ignored: "server.http_server_read_timeout covers both the headers and the body",
     addedInLoki3: true,
   }),
-  setting("http_log_closed_connections_without_response_enabled", "bool", {
+  flagged("http_log_closed_connections_without_response_enabled", "bool", {
     default: "false",
-    flag: "server.http-log-closed-connections-without-response-enabled",
     ignored: NO_REQUEST_DETAILS,
     addedInLoki3: true,
   }),
@@ -230,15 +213,13 @@ export const SERVER: readonly KeyDefinition[] = [
     ignored: GRPC_DEFAULTS,
     addedInLoki3: true,
   }),
-  setting("log_source_ips_full", "bool", {
+  flagged("log_source_ips_full", "bool", {
     default: "false",
-    flag: "server.log-source-ips-full",
     ignored: NO_REQUEST_DETAILS,
     addedInLoki3: true,
   }),
-  setting("trace_request_headers", "bool", {
+  flagged("trace_request_headers", "bool", {
     default: "false",
-    flag: "server.trace-request-headers",
     ignored: NO_REQUEST_DETAILS,
     addedInLoki3: true,
   }),
@@ -248,83 +229,70 @@ export const SERVER: readonly KeyDefinition[] = [
     ignored: NO_REQUEST_DETAILS,
     addedInLoki3: true,
   }),
-  setting("cluster_validation.label", "string", {
+  flagged("cluster_validation.label", "string", {
     default: "",
-    flag: "server.cluster-validation.label",
     ignored: NO_CLUSTER_LABEL,
     addedInLoki3: true,
   }),
-  setting("cluster_validation.additional_labels", "string", {
+  flagged("cluster_validation.additional_labels", "string", {
     default: "",
-    flag: "server.cluster-validation.additional-labels",
     ignored: NO_CLUSTER_LABEL,
     addedInLoki3: true,
   }),
-  setting("cluster_validation.grpc.enabled", "bool", {
+  flagged("cluster_validation.grpc.enabled", "bool", {
     default: "false",
-    flag: "server.cluster-validation.grpc.enabled",
     ignored: GRPC_DEFAULTS,
     addedInLoki3: true,
   }),
-  setting("cluster_validation.grpc.soft_validation", "bool", {
+  flagged("cluster_validation.grpc.soft_validation", "bool", {
     default: "false",
-    flag: "server.cluster-validation.grpc.soft-validation",
     ignored: GRPC_DEFAULTS,
     addedInLoki3: true,
   }),
-  setting("cluster_validation.http.enabled", "bool", {
+  flagged("cluster_validation.http.enabled", "bool", {
     default: "false",
-    flag: "server.cluster-validation.http.enabled",
     ignored: NO_CLUSTER_LABEL,
     addedInLoki3: true,
   }),
-  setting("cluster_validation.http.soft_validation", "bool", {
+  flagged("cluster_validation.http.soft_validation", "bool", {
     default: "false",
-    flag: "server.cluster-validation.http.soft-validation",
     ignored: NO_CLUSTER_LABEL,
     addedInLoki3: true,
   }),
-  setting("cluster_validation.http.excluded_paths", "string", {
+  flagged("cluster_validation.http.excluded_paths", "string", {
     default: "",
-    flag: "server.cluster-validation.http.excluded-paths",
     ignored: NO_CLUSTER_LABEL,
     addedInLoki3: true,
   }),
-  setting("cluster_validation.http.excluded_user_agents", "string", {
+  flagged("cluster_validation.http.excluded_user_agents", "string", {
     default: "",
-    flag: "server.cluster-validation.http.excluded-user-agents",
     ignored: NO_CLUSTER_LABEL,
     addedInLoki3: true,
   }),
-  setting("create_new_traces", "bool", {
+  flagged("create_new_traces", "bool", {
     default: "false",
-    flag: "server.create-new-traces",
     ignored: NO_REQUEST_DETAILS,
     addedInLoki3: true,
   }),
-  setting("admin_routes", "string", {
+  flagged("admin_routes", "string", {
     default: "loopback",
-    flag: "server.admin-routes",
     description:
       "Who may call operator routes such as `/flush`: the same machine (`loopback`), credentials with `admin` for all tenants (`signed-in`), or anyone (`open`)",
     lokitsOnly: true,
   }),
-  setting("trusted_proxies", "strings", {
+  flagged("trusted_proxies", "strings", {
     default: [],
-    flag: "server.trusted-proxies",
     description: "Addresses and networks of proxies whose `X-Forwarded-For` is trusted",
     lokitsOnly: true,
   }),
-  setting("allowed_hosts", "strings", {
+  flagged("allowed_hosts", "strings", {
     default: [],
-    flag: "server.allowed-hosts",
     description:
       "Names that the `Host` header may have besides local ones. If empty, only a loopback server without authentication checks it",
     lokitsOnly: true,
   }),
-  setting("files_reload_period", "duration", {
+  flagged("files_reload_period", "duration", {
     default: "10s",
-    flag: "server.files-reload-period",
     description: "How often the files of `http_tls_config` and `auth` are reloaded; 0 for never",
     lokitsOnly: true,
   }),

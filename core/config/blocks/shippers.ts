@@ -2,7 +2,7 @@
  * Declares the settings of `boltdb_shipper` and `tsdb_shipper` in `storage_config`. A shipper
  * uploads index files to the object store, and downloads and caches them for queries.
  */
-import { type KeyDefinition, setting, under } from "../key-definition.ts";
+import { type KeyDefinition, setting, under, withFlagPrefix } from "../key-definition.ts";
 import { grpcClient } from "./grpc-client.ts";
 import { UNUSED_BY_BACKEND_CLIENTS } from "./shared-reasons.ts";
 
@@ -31,16 +31,15 @@ export const SHIPPERS: readonly KeyDefinition[] = [
 ];
 
 function shipper(flagPrefix: string): readonly KeyDefinition[] {
+  const flagged = withFlagPrefix(flagPrefix);
   return [
-    setting("active_index_directory", "string", {
+    flagged("active_index_directory", "string", {
       default: "",
-      flag: `${flagPrefix}active-index-directory`,
       description:
         "Loki's directory of index data that is not yet uploaded; lokits takes over what it finds there",
     }),
-    setting("shared_store", "string", {
+    flagged("shared_store", "string", {
       default: "",
-      flag: `${flagPrefix}shared-store`,
       description: "Store of the index files, if not the period's `object_store`",
       removedInLoki3: true,
     }),
@@ -50,49 +49,41 @@ function shipper(flagPrefix: string): readonly KeyDefinition[] {
       description: "Prefix of index files, where the period sets no `index.path_prefix`",
       removedInLoki3: true,
     }),
-    setting("cache_location", "string", {
+    flagged("cache_location", "string", {
       default: "",
-      flag: `${flagPrefix}cache-location`,
       description: "Directory for downloaded index files",
     }),
-    setting("cache_ttl", "duration", {
+    flagged("cache_ttl", "duration", {
       default: "24h",
-      flag: `${flagPrefix}cache-ttl`,
       description: "How long an unused index file stays in `cache_location`",
     }),
-    setting("resync_interval", "duration", {
+    flagged("resync_interval", "duration", {
       default: "5m",
-      flag: `${flagPrefix}resync-interval`,
       description: "How often the store is checked for new index files",
     }),
-    setting("query_ready_num_days", "int", {
+    flagged("query_ready_num_days", "int", {
       default: "0",
-      flag: `${flagPrefix}query-ready-num-days`,
       description: "Days of index to download before any query needs them",
     }),
     ...under(
       "index_gateway_client.grpc_client_config",
       grpcClient(`${flagPrefix}index-gateway-client.grpc.`, UNUSED_BY_BACKEND_CLIENTS),
     ),
-    setting("index_gateway_client.server_address", "string", {
+    flagged("index_gateway_client.server_address", "string", {
       default: "",
-      flag: `${flagPrefix}index-gateway-client.server-address`,
       description: "gRPC address of the index gateways in `simple` mode",
     }),
-    setting("index_gateway_client.log_gateway_requests", "bool", {
+    flagged("index_gateway_client.log_gateway_requests", "bool", {
       default: "false",
-      flag: `${flagPrefix}index-gateway-client.log-gateway-requests`,
       ignored: UNUSED_BY_BACKEND_CLIENTS,
     }),
-    setting("index_gateway_client.time_based_sharding_buckets", "strings", {
+    flagged("index_gateway_client.time_based_sharding_buckets", "strings", {
       default: [],
-      flag: `${flagPrefix}index-gateway-client.time-based-sharding-buckets`,
       ignored: UNUSED_BY_BACKEND_CLIENTS,
       addedInLoki3: true,
     }),
-    setting("use_boltdb_shipper_as_backup", "bool", {
+    flagged("use_boltdb_shipper_as_backup", "bool", {
       default: "false",
-      flag: `${flagPrefix}use-boltdb-shipper-as-backup`,
       ignored: UNUSED_BY_SHIPPER,
       removedInLoki3: true,
     }),

@@ -3,7 +3,7 @@
  * and the caches in front of them. `ignored` gives the reason why a Loki setting has no effect.
  */
 
-import { ignored, type KeyDefinition, setting, under } from "../key-definition.ts";
+import { ignored, type KeyDefinition, setting, under, withFlagPrefix } from "../key-definition.ts";
 import { azure } from "./azure.ts";
 import { cache } from "./cache.ts";
 import { gcs } from "./gcs.ts";
@@ -12,6 +12,8 @@ import { NAMED_OBJECT_STORES, namedStores, OBJECT_STORE } from "./object-store.t
 import { s3 } from "./s3.ts";
 import { ALIBABA, BOS, COS } from "./s3-compatible.ts";
 import { SHIPPERS } from "./shippers.ts";
+
+const flagged = withFlagPrefix("store.");
 
 const FETCHED_ON_DEMAND = "blocks are fetched on demand; see storage_config.max_bytes_in_flight";
 
@@ -53,9 +55,8 @@ export const STORAGE: readonly KeyDefinition[] = [
   }),
   ...under("bos", BOS),
   ...under("cos", COS),
-  setting("index_cache_validity", "duration", {
+  flagged("index_cache_validity", "duration", {
     default: "5m",
-    flag: "store.index-cache-validity",
     description:
       "With an index cache configured, `ingester.chunk_retain_period` defaults to this plus a minute",
   }),
@@ -66,70 +67,59 @@ export const STORAGE: readonly KeyDefinition[] = [
       "index files are cached in memcached, and in memory by storage_config.tsdb_shipper.open_files_bytes",
     ),
   ),
-  setting("disable_broad_index_queries", "bool", {
+  flagged("disable_broad_index_queries", "bool", {
     default: "false",
-    flag: "store.disable-broad-index-queries",
     ignored: FETCHED_ON_DEMAND,
   }),
-  setting("max_parallel_get_chunk", "int", {
+  flagged("max_parallel_get_chunk", "int", {
     default: "150",
-    flag: "store.max-parallel-get-chunk",
     description: "Limit on concurrent chunk downloads",
   }),
-  setting("max_chunk_batch_size", "int", {
+  flagged("max_chunk_batch_size", "int", {
     default: "50",
-    flag: "store.max-chunk-batch-size",
     ignored: FETCHED_ON_DEMAND,
   }),
-  setting("max_bytes_in_flight", "size", {
+  flagged("max_bytes_in_flight", "size", {
     default: "48MB",
-    flag: "store.max-bytes-in-flight",
     description: "Bytes of chunks that one query may prefetch",
     lokitsOnly: true,
   }),
   ...SHIPPERS,
-  setting("memory_cache_bytes", "size", {
+  flagged("memory_cache_bytes", "size", {
     default: "0",
-    flag: "store.memory-cache-bytes",
     description:
       "Total size of all in-process caches; 0 for 1/4 of the memory limit plus the cache sizes that are set explicitly",
     lokitsOnly: true,
   }),
-  setting("chunk_cache_bytes", "size", {
+  flagged("chunk_cache_bytes", "size", {
     default: "32MB",
-    flag: "store.chunk-cache-bytes",
     description:
       "Size of the cache of compressed chunks. Unless set, between 1/32 and 1/16 of the memory limit, and at most 8MB on a local disk",
     lokitsOnly: true,
   }),
-  setting("index_segment_cache_bytes", "size", {
+  flagged("index_segment_cache_bytes", "size", {
     default: "0",
-    flag: "store.index-segment-cache-bytes",
     description: "Size of the cache of decoded index segments; 0 for 1/12 of the memory limit",
     lokitsOnly: true,
   }),
-  setting("disk_cache_bytes", "size", {
+  flagged("disk_cache_bytes", "size", {
     default: "0",
-    flag: "store.disk-cache-bytes",
     description:
       "Size of the index files and index segments in `cache_location`; 0 for 1/4 of the disk, up to 10GB. The cache shrinks as the disk fills",
     lokitsOnly: true,
   }),
-  setting("local_segments_size", "size", {
+  flagged("local_segments_size", "size", {
     default: "10GB",
-    flag: "store.local-segments-size",
     description: "With --read-only, the disk space for index segments; the newest days get it",
     lokitsOnly: true,
   }),
-  setting("local_segments_days", "int", {
+  flagged("local_segments_days", "int", {
     default: "14",
-    flag: "store.local-segments-days",
     description: "With --read-only, how many of the newest days are read to build index segments",
     lokitsOnly: true,
   }),
-  setting("index_segments", "bool", {
+  flagged("index_segments", "bool", {
     default: "true",
-    flag: "store.index-segments",
     description:
       "Write and use index segments, below lokits/segments/, which let queries skip the text of chunks",
     lokitsOnly: true,
@@ -137,9 +127,8 @@ export const STORAGE: readonly KeyDefinition[] = [
   ...under("congestion_control", congestionControl("store.congestion-control.")),
   ...under("object_store", [...OBJECT_STORE, ...NAMED_OBJECT_STORES]),
   ignored("bloom_shipper", "lokits has no such component", { addedInLoki3: true }),
-  setting("object_prefix", "string", {
+  flagged("object_prefix", "string", {
     default: "",
-    flag: "store.object-prefix",
     description: "Prefix of all object names",
     addedInLoki3: true,
   }),
