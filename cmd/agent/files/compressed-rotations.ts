@@ -30,11 +30,10 @@ export interface Recovery {
   readonly truncated: FilePosition | undefined;
   /** The compressed rotations to search, oldest first. */
   readonly candidates: readonly CompressedFile[];
-  /**
-   * Moves the log back to `truncated` if it was not truncated after all: it still fits that
-   * position, and begins like its copy if there is one. Returns whether it did.
-   */
-  resumeLog(copyHead: Uint8Array | undefined): boolean;
+  /** Whether the log begins with these bytes, as it does if it was copied but not truncated. */
+  logStartsWith(head: Uint8Array): boolean;
+  /** Moves the log back to `truncated` if it still fits that position. Returns whether it did. */
+  resumeLog(): boolean;
   /** Set when the recovery has finished. Newer files of the same log are not read until then. */
   hasCaughtUp: boolean;
 }
@@ -90,8 +89,8 @@ export class CompressedRotations {
     for (const position of recovery.positions.toSorted((a, b) => b.offset - a.offset)) {
       let file = await findFileByTime(recovery, position, matched, signal);
       if (signal.aborted) return;
-      const isTruncated = position === recovery.truncated;
-      if (isTruncated && (await resumeLog(recovery, file).catch(() => false))) continue;
+      const mayBeIntact = file === undefined && position === recovery.truncated;
+      if (mayBeIntact && (await Promise.try(recovery.resumeLog).catch(() => false))) continue;
       if (position.offset > 0) file ??= await findFile(recovery, position, signal);
       if (signal.aborted) return;
       if (file !== undefined) matched.set(file, position);
@@ -197,7 +196,7 @@ async function findFile(
  * to after the position was saved, or the renamed log itself if it has not grown since.
  */
 async function findFileByTime(
-  { candidates, truncated }: Recovery,
+  { candidates, truncated, logStartsWith }: Recovery,
   position: FilePosition,
   matched: ReadonlyMap<CompressedFile, unknown>,
   signal: AbortSignal,
@@ -208,7 +207,14 @@ async function findFileByTime(
   const earliestMs = position === truncated ? seenMs : createdMs - MTIME_SLACK_MS;
   for (const file of candidates) {
     if (file.modifiedMs <= earliestMs || matched.has(file)) continue;
-    if (offset === 0 && !file.isInSameSeriesAs()) continue;
+    if (offset === 0 && !file.isInSameSeriesAs(file)) continue;
+    if (
+      position === truncated &&
+      (await readHead(file)
+        .then(logStartsWith)
+        .catch(() => false))
+    )
+      continue;
     const options = { mustEndThere: file.modifiedMs <= seenMs };
     if (await matchesChecksums(file.path, position, signal, options).catch(() => false))
       return file;
@@ -216,13 +222,9 @@ async function findFileByTime(
   return undefined;
 }
 
-async function resumeLog(recovery: Recovery, copy: CompressedFile | undefined): Promise<boolean> {
-  const text = copy && (await DecompressedWindow.open(copy.path));
-  try {
-    return recovery.resumeLog(await text?.peek(COMPARED_BYTES));
-  } finally {
-    text?.close();
-  }
+async function readHead({ path }: CompressedFile): Promise<Uint8Array> {
+  const text = await DecompressedWindow.open(path);
+  return await text.peek(COMPARED_BYTES).finally(() => text.close());
 }
 
 async function matchesChecksums(

@@ -211,11 +211,6 @@ export class FileSource implements Source {
     const { clock, isOneShot } = this.#deps;
     try {
       const isActive = tailer.drainUntilMs === undefined;
-      const wasEmptiedByRotation = isActive && file.offset === 0 && file.lastCopyCreatedMs > 0;
-      // The file may have been copied and truncated again. Such a copy becomes its predecessor, and
-      // is read first.
-      if (wasEmptiedByRotation && file.poll()) tailers.adoptCopies(tailer);
-      if (tailer.predecessor !== undefined) return "has-more";
       const block = tailer.read(isOneShot);
       if (block !== undefined && !isActive) tailer.drainUntilMs = clock.ticksMs() + DRAIN_MS;
       this.#errorsByPath.delete(name);
@@ -242,7 +237,7 @@ export class FileSource implements Source {
     if (drainUntilMs === undefined) {
       if (file.status === "same" && targets !== undefined) return;
       this.#tailers.retire(tailer);
-      if (targets !== undefined) this.#startTailing(name, targets);
+      if (targets !== undefined) this.#startTailing(name, targets, file.status === "truncated");
     } else if (isQuiet && (file.isUnlinked || this.#deps.clock.ticksMs() >= drainUntilMs)) {
       // Draining is over, so also read a last line that has no newline.
       if (tailer.read(true)?.hasMore) return;
@@ -252,13 +247,13 @@ export class FileSource implements Source {
     }
   }
 
-  #startTailing(name: string, targets: readonly FileTarget[]): void {
+  #startTailing(name: string, targets: readonly FileTarget[], hasChanged = false): void {
     try {
       // `#handleError` queues the file for decompression if a target enables that.
       if (isCompressedName(name))
         throw new NotTextError("it is compressed", { isCompressed: true });
       if (targets[0]?.job.collector && this.#isLinkToMatchedFile(name)) return;
-      const file = this.#tailers.start(name, targets)?.file;
+      const file = this.#tailers.start(name, targets, hasChanged)?.file;
       if (this.#matcher.files.size > this.#maxOpenFiles) file?.close();
       else file?.open();
     } catch (error) {

@@ -13,11 +13,13 @@ import { formatFileId, matchesFileId, tryStat } from "../../../adapters/disk/fil
 import { GlobScan, matchesPattern } from "../../../adapters/disk/glob.ts";
 import { FileMoved, TailedFile } from "../../../adapters/disk/tailed-file.ts";
 import {
+  FILE_TIME_LAG_MS,
   type FilePosition,
   isAmbiguous,
   type SavedOffsets,
   SHORT_LOG_BYTES,
 } from "./saved-offsets.ts";
+import type { FileTarget } from "./tailer.ts";
 import { isCompressedName } from "./text-check.ts";
 
 interface Candidate {
@@ -29,7 +31,7 @@ export interface CompressedFile {
   readonly path: string;
   readonly modifiedMs: number;
   /** Whether this file's name puts it in the same rotation series as a recognised file. */
-  isInSameSeriesAs(confirmedRotation?: CompressedFile): boolean;
+  isInSameSeriesAs(confirmedRotation: CompressedFile): boolean;
 }
 
 /**
@@ -41,6 +43,7 @@ export class RotatedFiles {
   readonly #log: TailedFile | undefined;
   readonly #savedOffsets: SavedOffsets;
   readonly #isTailed: (identity: string) => boolean;
+  readonly #targets: readonly FileTarget[];
   readonly #excludes: readonly string[];
   /** The identities of the files that `#excludes` match, computed on first use. */
   #excluded: ReadonlySet<string> | undefined;
@@ -50,30 +53,30 @@ export class RotatedFiles {
   readonly #siblings: readonly Candidate[];
   readonly #adopted = new Map<string, TailedFile>();
 
-  /**
-   * `isTailed` identifies files that are already being read; `excludes` are the exclusion globs of
-   * the log's targets.
-   */
+  /** `isTailed` identifies files that are already being read. */
   constructor(
     name: string,
     log: TailedFile | undefined,
     savedOffsets: SavedOffsets,
     isTailed: (identity: string) => boolean,
-    excludes: readonly string[],
+    targets: readonly FileTarget[],
   ) {
-    this.#excludes = excludes.filter((glob) => glob !== "");
+    this.#targets = targets;
+    this.#excludes = targets.map(({ exclude }) => exclude).filter((glob) => glob !== "");
     const path = tryOrDefault(() => realpathSync(name), name);
     this.#log = log;
     this.#savedOffsets = savedOffsets;
     this.#isTailed = isTailed;
     this.#folder = dirname(path);
     this.#name = basename(path);
-    this.#siblings = this.#listCandidates((name) => mayBeRotationOf(this.#name, name));
+    this.#siblings = this.#listSiblings();
   }
 
   /** The adopted files, open and at their offsets, oldest first. */
   get files(): TailedFile[] {
-    const currentSiblings = this.#listCandidates((name) => mayBeRotationOf(this.#name, name));
+    // Not every file system changes a directory's time with its entries.
+    lastListing = undefined;
+    const currentSiblings = this.#listSiblings();
     const toSignature = (all: readonly Candidate[]) =>
       all.map(({ file }) => file.path + file.identity).join();
     if (toSignature(currentSiblings) !== toSignature(this.#siblings))
@@ -86,9 +89,7 @@ export class RotatedFiles {
    * exists, because compression may still be in progress.
    */
   listCompressed(): CompressedFile[] {
-    const stripExtension = (path: string) => path.slice(0, -extname(path).length);
-    const isRotation = (name: string) => mayBeRotationOf(this.#name, stripExtension(name));
-    return this.#listCandidates(isRotation, { isCompressed: true })
+    return this.#listSiblings({ isCompressed: true })
       .filter(({ file }) => tryStat(stripExtension(file.path)) === undefined)
       .map(({ file: { path, identity }, stat }) => {
         const isExcluded =
@@ -97,9 +98,9 @@ export class RotatedFiles {
         return {
           path,
           modifiedMs: stat.mtimeMs,
-          isInSameSeriesAs: (confirmedRotation?: CompressedFile) =>
+          isInSameSeriesAs: (confirmedRotation: CompressedFile) =>
             !isExcluded &&
-            this.#isSameSeries(stripExtension(path), stripExtension(confirmedRotation?.path ?? "")),
+            this.#isSameSeries(stripExtension(path), stripExtension(confirmedRotation.path)),
         };
       })
       .sort((a, b) => a.modifiedMs - b.modifiedMs);
@@ -151,11 +152,35 @@ export class RotatedFiles {
   #findFirstCopy(log: TailedFile, position: FilePosition): Candidate | undefined {
     return this.#siblings.find(
       (candidate) =>
-        candidate.file.createdMs > position.seenMs &&
-        (position.offset > 0 || this.#mayAdopt(candidate, undefined)) &&
+        this.#mayBeNewCopy(candidate, log, position) &&
+        // Every file fits offset 0, so there the name has to decide.
+        (position.offset > 0 || this.#mayAdopt(candidate, candidate)) &&
         compareContent(candidate.file, position) === "same" &&
-        !isCopyOf(candidate.file, log),
+        !isCopyOf(candidate.file, log) &&
+        !this.#isKnown(candidate),
     );
+  }
+
+  /** Whether a file's name and times fit a copy that was made after the position was reached. */
+  #mayBeNewCopy(candidate: Candidate, log: TailedFile, position: FilePosition): boolean {
+    const { path, createdMs, mtimeMs } = candidate.file;
+    const { seenMs, lastCopyCreatedMs, offset } = position;
+    if (lastCopyCreatedMs > 0 && createdMs > lastCopyCreatedMs && this.#mayAdopt(candidate))
+      return true;
+    if (isOverwritten(candidate, position)) return true;
+    if (!hasNumberBeforeExtension(this.#name, basename(path))) return createdMs > seenMs;
+    // This may be another log. A copy is complete before its log is truncated, and a file that a
+    // target matches is read under its own name.
+    const isOtherLog =
+      mtimeMs > log.mtimeMs ||
+      (offset === 0 && /-\d+\.\w+$/.test(path)) ||
+      this.#targets.some((target) => matchesPattern(resolve(target.path), path));
+    return createdMs > seenMs && !isOtherLog;
+  }
+
+  #isKnown({ file, stat }: Candidate): boolean {
+    if (this.#isTailed(file.identity)) return true;
+    return Boolean(tryRead(file, () => this.#savedOffsets.resume(file, stat))?.offset);
   }
 
   /**
@@ -165,7 +190,10 @@ export class RotatedFiles {
   adoptCopies(log: TailedFile, position: FilePosition): boolean {
     // Consider the files created after the last known copy, and those of unknown age.
     const newer = this.#siblings.filter(
-      ({ file }) => file.createdMs > position.lastCopyCreatedMs || !file.createdMs,
+      (candidate) =>
+        candidate.file.createdMs > position.lastCopyCreatedMs ||
+        !candidate.file.createdMs ||
+        isOverwritten(candidate, position),
     );
     const findCopy = (match: string) =>
       newer.findLast(({ file }) => compareContent(file, position) === match);
@@ -179,8 +207,9 @@ export class RotatedFiles {
         ? undefined
         : (this.#findFirstCopy(log, position) ?? matchingCopy);
     // Files created after this time count as later copies. If no time is known, none does.
-    const sinceMs =
-      position.lastCopyCreatedMs || matchingCopy?.file.createdMs || position.seenMs || Infinity;
+    const copiedMs =
+      matchingCopy && Math.max(matchingCopy.file.createdMs, matchingCopy.file.mtimeMs);
+    const sinceMs = position.lastCopyCreatedMs || copiedMs || position.seenMs || Infinity;
     log.lastCopyCreatedMs = position.lastCopyCreatedMs;
     for (const candidate of newer) {
       const { file } = candidate;
@@ -192,24 +221,25 @@ export class RotatedFiles {
         this.#mayAdopt(candidate, matchingCopy);
       if (!isMatchingCopy && !isLaterCopy) continue;
       this.#adopt(candidate, isMatchingCopy ? Math.min(position.offset, file.size) : 0);
-      log.lastCopyCreatedMs = file.createdMs;
+      log.lastCopyCreatedMs = Math.max(log.lastCopyCreatedMs, file.createdMs);
     }
     return matchingCopy !== undefined;
   }
 
   /** Whether to adopt a file when its name is the only evidence that it belongs to this log. */
-  #mayAdopt({ file }: Candidate, confirmedRotation: Candidate | undefined): boolean {
-    return (
-      this.#isSameSeries(file.path, confirmedRotation?.file.path) &&
-      !this.#isExcluded(file.identity)
-    );
+  #mayAdopt({ file }: Candidate, confirmedRotation?: Candidate): boolean {
+    // If the confirmed rotation is not among the plain files, it has been compressed.
+    const example =
+      confirmedRotation?.file.path ?? stripExtension(this.listCompressed().at(-1)?.path ?? "");
+    return this.#isSameSeries(file.path, example) && !this.#isExcluded(file.identity);
   }
 
   /**
    * Whether `path` is named like a rotation of this log. A name like `app.1.log` could be an
    * unrelated log, so it is accepted only if a confirmed rotation follows the same naming scheme.
    */
-  #isSameSeries(path: string, confirmedRotation = ""): boolean {
+  #isSameSeries(path: string, confirmedRotation: string): boolean {
+    if (path === confirmedRotation && REUSED_SUFFIX.test(path)) return true;
     if (!hasNumberBeforeExtension(this.#name, basename(path)))
       return addsOnlyCounterOrDate(this.#name, basename(path));
     const stripNumber = (filePath: string) => basename(filePath).replace(/\d{1,3}(?=\.\w+$)/, "");
@@ -240,14 +270,23 @@ export class RotatedFiles {
     if (this.#savedOffsets.resume(file, stat) === undefined) file.seek(offset);
   }
 
+  #listSiblings({ isCompressed = false } = {}): Candidate[] {
+    const stem = stripExtension(this.#name);
+    // The first test is far cheaper, and rejects most names of a large directory.
+    const isSibling = (name: string) =>
+      name.startsWith(stem) &&
+      mayBeRotationOf(this.#name, isCompressed ? stripExtension(name) : name);
+    return this.#listCandidates(isSibling, { isCompressed });
+  }
+
   /**
    * Lists the wanted files other than the log, oldest first. `isCompressed` selects compressed
    * names instead of plain ones.
    */
   #listCandidates(isWanted: (name: string) => boolean, { isCompressed = false } = {}): Candidate[] {
-    const names = tryOrDefault(() => readdirSync(this.#folder), []);
-    const candidates = names.flatMap((name) => {
-      if (!isWanted(name) || isCompressedName(name) !== isCompressed) return [];
+    const names = tryOrDefault(() => listFolder(this.#folder), []);
+    const candidates = names.filter(isWanted).flatMap((name) => {
+      if (isCompressedName(name) !== isCompressed) return [];
       const path = join(this.#folder, name);
       const stat = tryStat(path);
       const isOther = stat?.isFile() && formatFileId(stat) !== this.#log?.identity;
@@ -255,6 +294,32 @@ export class RotatedFiles {
     });
     return candidates.sort((a, b) => a.file.createdMs - b.file.createdMs);
   }
+}
+
+let lastListing: { folder: string; changedMs: number; names: readonly string[] } | undefined;
+
+/** Every write to a short log causes a scan, and its directory may have thousands of such logs. */
+function listFolder(folder: string): readonly string[] {
+  const changedMs = tryStat(folder)?.ctimeMs ?? Infinity;
+  if (lastListing?.folder === folder && lastListing.changedMs === changedMs)
+    return lastListing.names;
+  // A further change within the same tick would leave the directory's time as it is.
+  const isSettled = Date.now() - changedMs > FILE_TIME_LAG_MS;
+  const names = readdirSync(folder);
+  if (isSettled) lastListing = { folder, changedMs, names };
+  return names;
+}
+
+function stripExtension(path: string): string {
+  return path.slice(0, path.length - extname(path).length);
+}
+
+/** Matches the endings of copies that a script overwrites at each rotation. */
+const REUSED_SUFFIX = /(?:\.[01]|[._-](?:old|bak|prev|backup|save)|~)$/;
+
+/** Whether a copy with a reused name was written after the position. Its creation time is older. */
+function isOverwritten({ file }: Candidate, { seenMs }: FilePosition): boolean {
+  return seenMs > 0 && file.mtimeMs > seenMs && REUSED_SUFFIX.test(file.path);
 }
 
 /** Matches endings such as `.1`, `-20261224`, `.old` and `~`. */
@@ -282,13 +347,12 @@ export function hasNumberBeforeExtension(log: string, name: string): boolean {
 
 /** Whether a name is similar enough to justify checking the file's inode or content. */
 export function mayBeRotationOf(log: string, name: string): boolean {
+  const stem = stripExtension(log);
+  if (!name.startsWith(stem)) return false;
   if (hasNumberBeforeExtension(log, name)) return true;
   if (name.startsWith(log)) return ANY_ROTATION_SUFFIX.exec(name.slice(log.length))?.index === 0;
   // The remaining form has a date before the extension, like `app-2026-12-24.log`.
-  const extension = extname(log);
-  const stem = log.slice(0, log.length - extension.length);
-  const hasSameStemAndExtension = name.startsWith(stem) && name.endsWith(extension);
-  return hasSameStemAndExtension && /^[.-]20\d\d-?\d\d-?\d\d/.test(name.slice(stem.length));
+  return name.endsWith(extname(log)) && /^[.-]20\d\d-?\d\d-?\d\d/.test(name.slice(stem.length));
 }
 
 /** A counter, a Unix time, or a date with an optional time and counter. */

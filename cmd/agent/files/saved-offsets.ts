@@ -21,6 +21,9 @@ export interface FilePosition extends FileFingerprint {
 /** Other files of a log may begin with this many equal bytes, such as a header. */
 export const SHORT_LOG_BYTES = 2048;
 
+/** A file's times come from a coarse clock, which may be this far behind the agent's. */
+export const FILE_TIME_LAG_MS = 20;
+
 /** Whether too little was read to tell the file by its checksums, so that `seenMs` has to help. */
 export function isAmbiguous({ offset, seenMs }: FilePosition): boolean {
   return offset < SHORT_LOG_BYTES && seenMs > 0;
@@ -83,6 +86,7 @@ export class SavedOffsets {
       tailChecksum,
       createdMs,
       lastCopyCreatedMs,
+      seenMs,
       isFinished = false,
     }: FilePosition,
     name?: string,
@@ -95,8 +99,7 @@ export class SavedOffsets {
       tailChecksum,
       createdMs,
       lastCopyCreatedMs,
-      // A running agent sees a truncation itself.
-      seenMs: 0,
+      seenMs,
       isFinished,
     };
     this.#setBounded(this.#byIdentity, identity, position);

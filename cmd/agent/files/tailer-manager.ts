@@ -8,7 +8,7 @@
  * If the rotation happened while the agent was stopped, `app.log.1` has no tailer. Starting
  * `app.log` then "adopts" the old file: it gets a draining tailer, which is read first.
  */
-import { lstatSync, type Stats } from "node:fs";
+import { fstatSync, lstatSync, type Stats } from "node:fs";
 import { matchesFileId, tryStat } from "../../../adapters/disk/file-identity.ts";
 import { TailedFile } from "../../../adapters/disk/tailed-file.ts";
 import { FINISHED } from "../../../core/agent/positions.ts";
@@ -17,6 +17,7 @@ import type { Clock } from "../../../core/ports/clock.ts";
 import type { SourceDeps } from "../sources/source.ts";
 import type { CompressedRotations } from "./compressed-rotations.ts";
 import {
+  COMPARED_BYTES,
   compareContent,
   guessOriginalNames,
   hasNumberBeforeExtension,
@@ -33,18 +34,17 @@ import { NotTextError } from "./text-check.ts";
 export const DRAIN_MS = 30_000;
 /** The longest expected delay between copying and truncating a log. */
 const COPY_TRUNCATE_WINDOW_MS = 10_000;
-/** Tells `#adoptRotatedFiles` that there is nothing to look for in compressed files. */
-const NO_MISSING_FILES: readonly FilePosition[] = [];
 
 /** A tailer, or only the name and targets of a log that currently has no file. */
 type Log = Pick<FileTailer, "name" | "targets"> &
-  Partial<Pick<FileTailer, "file" | "predecessor" | "savePosition">>;
+  Partial<Pick<FileTailer, "file" | "predecessor" | "copiedHead" | "savePosition">>;
 
 export class TailerManager {
   /** The tailer of each log's current file, by path. */
   readonly active = new Map<string, FileTailer>();
   /** All active and draining tailers. Older files of a log come before newer ones. */
   readonly all = new Set<FileTailer>();
+  readonly #draining = new Set<FileTailer>();
   readonly #byIdentity = new Map<string, FileTailer>();
   readonly #savedOffsets: SavedOffsets;
   readonly #processor: EntryProcessor;
@@ -66,9 +66,9 @@ export class TailerManager {
   /**
    * Starts tailing a file, and any of its rotated files that have unread lines. Returns undefined
    * if the file is missing or already read under another name. No state changes if this method
-   * throws.
+   * throws. `hasChanged` says that the file is known to have changed since its last position.
    */
-  start(name: string, targets: readonly FileTarget[]): FileTailer | undefined {
+  start(name: string, targets: readonly FileTarget[], hasChanged = false): FileTailer | undefined {
     const stat = tryStat(name);
     if (stat?.isFIFO()) throw new NotTextError("it is a named pipe; read it with -stdin");
     if (stat === undefined || !stat.isFile()) return undefined;
@@ -76,7 +76,7 @@ export class TailerManager {
     if (this.#isReadUnderOtherName(file, stat, targets)) return undefined;
     const tailer = this.#createTailer(name, file, targets);
     try {
-      const rotatedPosition = this.#seekToSavedPosition(tailer, stat);
+      const rotatedPosition = this.#seekToSavedPosition(tailer, stat, hasChanged);
       this.#adoptUnreadRotations(tailer, stat, rotatedPosition);
     } catch (error) {
       file.close();
@@ -91,28 +91,16 @@ export class TailerManager {
   /** Reads the rest of a log that was rotated while the agent was stopped, and not created again. */
   finishRotatedLog(name: string, targets: readonly FileTarget[]): void {
     const lastPosition = this.#savedOffsets.getLast(name);
-    this.#adoptRotatedFiles({ name, targets }, (rotated) =>
-      this.#adoptEarlierFiles(rotated, name, lastPosition),
-    );
+    this.#adoptRotatedFiles({ name, targets }, lastPosition);
     this.#savedOffsets.markFinished(name);
     if (lastPosition !== undefined)
       this.#processor.recordPosition(name, toPosition({ ...lastPosition, isFinished: true }));
   }
 
-  /**
-   * Starts reading any new copies of a log that was last seen empty. The log may have been filled,
-   * copied and truncated between two polls, which leaves no trace in the log itself.
-   */
-  adoptCopies(tailer: FileTailer): void {
-    this.#adoptRotatedFiles(tailer, (rotated) => {
-      rotated.adoptCopies(tailer.file, { ...tailer.file, offset: 0 });
-      return NO_MISSING_FILES;
-    });
-  }
-
   /** Frees the name for another file. A renamed or deleted file is still drained. */
   retire(tailer: FileTailer): void {
     const { file, name } = tailer;
+    this.#reviewDrainingFiles(tailer);
     this.active.delete(name);
     this.#savedOffsets.record(file, name);
     if (!file.isClosed && (file.status === "gone" || file.status === "replaced"))
@@ -125,17 +113,37 @@ export class TailerManager {
     tailer.hasMore = false;
     const isDraining = tailer.drainUntilMs !== undefined;
     if (isDraining) {
+      const log = this.active.get(tailer.name);
+      if (log) skipArchiveOf(tailer.file, log.file);
       this.#recordFinished(tailer);
       this.#remove(tailer);
-      // The finished file may just have been compressed, and must not seem newer than the log.
-      const log = this.active.get(tailer.name);
-      if (log) log.file.seenMs = this.#clock.nowMs();
-      log?.savePosition();
+      // A restart would overlook a change of the log that has not been examined yet.
+      if (log && tryStat(log.name)?.mtimeMs === log.file.mtimeMs) log.savePosition();
     } else {
       // The file is closed first, so that `retire` removes the tailer instead of draining it.
       tailer.file.close();
       this.retire(tailer);
     }
+  }
+
+  /** Keeps the files that are draining from hiding a new copy of their log, or passing for one. */
+  #reviewDrainingFiles(log: FileTailer): void {
+    for (const tailer of this.#draining) {
+      if (tailer.name !== log.name || tailer.file.isClosed) continue;
+      skipArchiveOf(tailer.file, log.file);
+      // A copy that was overwritten by the next one has to be adopted again.
+      if (compareContent(tailer.file, tailer.file) !== "different") continue;
+      this.#processor.recordPosition(tailer.source, FINISHED);
+      this.#remove(tailer);
+    }
+  }
+
+  #mayHaveCopy(tailer: FileTailer, position: FilePosition): boolean {
+    const { file, copiedHead } = tailer;
+    tailer.copiedHead = undefined;
+    if (copiedHead !== undefined && startsWith(file, copiedHead)) return false;
+    this.#reviewDrainingFiles(tailer);
+    return this.#scanRotatedFiles(tailer).mayHaveCopy(file, { ...position, seenMs: file.seenMs });
   }
 
   /** Records that a drained file needs no more reading, both in memory and for the next restart. */
@@ -157,7 +165,7 @@ export class TailerManager {
    * Moves a new tailer to where reading of its file stopped, if that is known. If the position saved
    * under its name may belong to content that was rotated away, it is returned instead.
    */
-  #seekToSavedPosition(tailer: FileTailer, stat: Stats): FilePosition | undefined {
+  #seekToSavedPosition(tailer: FileTailer, stat: Stats, hasChanged: boolean): FilePosition | undefined {
     const { file, name } = tailer;
     const lastPosition = this.#savedOffsets.getLast(name);
     const resumedPosition =
@@ -168,7 +176,7 @@ export class TailerManager {
     // A log that was empty, or had only a header, still fits its position after a truncation.
     const mayBeTruncated =
       isAmbiguous(lastPosition) &&
-      stat.mtimeMs > lastPosition.seenMs &&
+      (hasChanged || stat.mtimeMs > lastPosition.seenMs) &&
       matchesFileId(lastPosition, stat, name) &&
       this.#scanRotatedFiles(tailer).mayHaveCopy(file, lastPosition);
     if (!mayBeTruncated) return undefined;
@@ -187,9 +195,7 @@ export class TailerManager {
     // The same inode with different content means that the file was truncated.
     const truncated =
       rotatedPosition && matchesFileId(rotatedPosition, stat, name) ? file : undefined;
-    this.#adoptRotatedFiles(tailer, (rotated) =>
-      this.#adoptEarlierFiles(rotated, name, rotatedPosition, truncated),
-    );
+    this.#adoptRotatedFiles(tailer, rotatedPosition, truncated);
   }
 
   /**
@@ -256,48 +262,41 @@ export class TailerManager {
   }
 
   #scanRotatedFiles({ name, file, targets }: Log): RotatedFiles {
-    const excludes = targets.map(({ exclude }) => exclude);
     return new RotatedFiles(
       name,
       file,
       this.#savedOffsets,
       (identity) => this.#byIdentity.has(identity),
-      excludes,
+      targets,
     );
   }
 
-  /**
-   * Schedules a log's rotated files to be read before the log itself. `selectFiles` selects the
-   * uncompressed files, and returns the positions to look for in compressed files.
-   */
+  /** Schedules a log's rotated files to be read before the log itself. */
   #adoptRotatedFiles(
     log: Log,
-    selectFiles: (rotated: RotatedFiles) => readonly FilePosition[],
+    lastPosition: FilePosition | undefined,
+    truncatedFile?: TailedFile,
   ): void {
     const { name, targets } = log;
     const rotated = this.#scanRotatedFiles(log);
-    const lastCopyCreatedMs = log.file?.lastCopyCreatedMs ?? 0;
     try {
-      const positions = selectFiles(rotated);
+      const positions = this.#adoptEarlierFiles(rotated, name, lastPosition, truncatedFile);
       const { files } = rotated;
       if (positions.length > 0) {
         // A position with the current file's creation time was saved before that file was
         // truncated.
         const truncated = positions.find(({ createdMs }) => createdMs === log.file?.createdMs);
+        const candidates = rotated.listCompressed();
+        // The recovery deals with all of these, even if one is dated in the future.
+        if (log.file) log.file.seenMs = Math.max(log.file.seenMs, candidates.at(-1)?.modifiedMs ?? 0);
         const recovery = {
           name,
           targets,
           positions,
           truncated,
-          candidates: rotated.listCompressed(),
-          resumeLog: (copyHead: Uint8Array | undefined) => {
-            const file = log.file!;
-            if (compareContent(file, truncated!) !== "same") return false;
-            if (copyHead !== undefined && !startsWith(file, copyHead)) return false;
-            file.seek(truncated!.offset, truncated);
-            log.savePosition?.();
-            return true;
-          },
+          candidates,
+          logStartsWith: (head: Uint8Array) => startsWith(log.file!, head),
+          resumeLog: () => resumeLog(log, truncated!),
           hasCaughtUp: false,
         };
         this.#compressed.add(recovery);
@@ -312,8 +311,6 @@ export class TailerManager {
       }
     } catch (error) {
       rotated.close();
-      // Undo any change that `selectFiles` made, so that a retry sees the same copies.
-      if (log.file) log.file.lastCopyCreatedMs = lastCopyCreatedMs;
       throw error;
     }
     // Save this position with those of the rotated files, so that all or none survive a crash.
@@ -353,12 +350,14 @@ export class TailerManager {
 
   #createTailer(name: string, file: TailedFile, targets: readonly FileTarget[]): FileTailer {
     const wasFollowed = this.#savedOffsets.followedNames.has(name);
-    const deps = { processor: this.#processor, clock: this.#clock };
+    const mayHaveCopy = this.#mayHaveCopy.bind(this);
+    const deps = { processor: this.#processor, clock: this.#clock, mayHaveCopy };
     return new FileTailer(name, file, targets, deps, wasFollowed);
   }
 
   #startDraining(tailer: FileTailer): void {
     tailer.drainUntilMs = this.#clock.ticksMs() + DRAIN_MS;
+    this.#draining.add(tailer);
     tailer.savePosition();
   }
 
@@ -372,8 +371,32 @@ export class TailerManager {
     file.close();
     tailer.hasCaughtUp = true;
     this.all.delete(tailer);
+    this.#draining.delete(tailer);
     if (this.#byIdentity.get(file.identity) === tailer) this.#byIdentity.delete(file.identity);
   }
+}
+
+/** Moves a log back to a position if it still fits it, and returns whether it does. */
+function resumeLog(log: Log, position: FilePosition): boolean {
+  const file = log.file!;
+  if (compareContent(file, position) !== "same") return false;
+  file.seek(position.offset, position);
+  const head = file.readBytesAt(0, COMPARED_BYTES);
+  if (head.length > position.offset) {
+    // The truncation may still come before the next read, and then the copy is needed after all.
+    file.seenMs = position.seenMs;
+    log.copiedHead = head;
+  }
+  log.savePosition?.();
+  return true;
+}
+
+/**
+ * A file that is deleted while it drains has usually been compressed just before. That archive has
+ * no unread lines, so it must not count as written since the log was last seen.
+ */
+function skipArchiveOf(drained: TailedFile, log: TailedFile): void {
+  if (drained.isUnlinked) log.seenMs = Math.max(log.seenMs, fstatSync(drained.open()).ctimeMs);
 }
 
 function isLink(path: string): boolean {

@@ -14,7 +14,12 @@ import type { Destination, EntryProcessor } from "../../../core/agent/processor.
 import { CR_ALONE, hasCrLineEnds, isUtf16 } from "../../../core/lib/text/encoding.ts";
 import { type Clock, toTicksMs } from "../../../core/ports/clock.ts";
 import { splitBlock } from "./block-lines.ts";
-import { type FilePosition, IMPORT_SUFFIX } from "./saved-offsets.ts";
+import {
+  FILE_TIME_LAG_MS,
+  type FilePosition,
+  IMPORT_SUFFIX,
+  isAmbiguous,
+} from "./saved-offsets.ts";
 import { checkSparseFile, checkTextFile, HEAD_BYTES, NotTextError } from "./text-check.ts";
 
 /**
@@ -53,6 +58,13 @@ export function buildDestinations(name: string, targets: readonly FileTarget[]):
   }));
 }
 
+interface TailerDeps {
+  readonly processor: EntryProcessor;
+  readonly clock: Clock;
+  /** Whether the log may have been copied and truncated since it was at `position`. */
+  mayHaveCopy(tailer: FileTailer, position: FilePosition): boolean;
+}
+
 export class FileTailer implements Reader {
   /** The path used in the positions file and the `filename` label. */
   readonly name: string;
@@ -60,6 +72,7 @@ export class FileTailer implements Reader {
   targets: readonly FileTarget[];
   readonly #processor: EntryProcessor;
   readonly #clock: Clock;
+  readonly #mayHaveCopy: TailerDeps["mayHaveCopy"];
   /** The end of the file's data, and when a line that is unfinished there is sent. */
   #lastLine = { end: 0, dueMs: Infinity };
   /** False until the file has content that shows it to be text. */
@@ -85,12 +98,14 @@ export class FileTailer implements Reader {
   predecessor: { readonly hasCaughtUp: boolean } | undefined;
   /** A renamed or deleted file is still read until this time. Undefined for an active file. */
   drainUntilMs: number | undefined;
+  /** The first bytes of a log that was found to be copied, but not yet truncated. */
+  copiedHead: Uint8Array | undefined;
 
   constructor(
     name: string,
     file: TailedFile,
     targets: readonly FileTarget[],
-    { processor, clock }: { processor: EntryProcessor; clock: Clock },
+    { processor, clock, mayHaveCopy }: TailerDeps,
     wasFollowed: boolean,
   ) {
     this.name = name;
@@ -98,7 +113,8 @@ export class FileTailer implements Reader {
     this.targets = targets;
     this.#processor = processor;
     this.#clock = clock;
-    file.seenMs = clock.nowMs();
+    this.#mayHaveCopy = mayHaveCopy;
+    file.seenMs = Math.max(clock.nowMs(), file.mtimeMs);
     this.#timeBacklog = targets[0]?.job.collector?.timeBacklog(name, wasFollowed);
     this.#importEnd = this.#timeBacklog === undefined || wasFollowed ? 0 : Infinity;
   }
@@ -167,8 +183,15 @@ export class FileTailer implements Reader {
   read(includePartialLine = false): FileBlock | undefined {
     const { file } = this;
     const nowMs = this.#clock.nowMs();
+    const previousMtimeMs = file.mtimeMs;
     const hasNewData = file.poll() || (includePartialLine && file.size > file.offset);
+    const isCurrentLog = file.status === "same" && this.drainUntilMs === undefined;
+    const hasChanged = isCurrentLog && file.mtimeMs !== previousMtimeMs;
+    const before = hasChanged && isAmbiguous(file) ? { ...file } : undefined;
     let block = hasNewData && this.#checkText() ? file.read(includePartialLine) : undefined;
+    // A log that was empty, or had only a header, still fits its position after a truncation. The
+    // check follows the read, so that no truncation can fall between the two unnoticed.
+    if (before !== undefined && this.#wasCopied(before)) return undefined;
     if (block !== undefined) block = this.#processBlock(block);
     if (!block?.hasMore && this.#isLastLineDue()) {
       const partial = file.read("whole-characters");
@@ -176,7 +199,8 @@ export class FileTailer implements Reader {
     }
     const endsImport = this.#importEnd === Infinity && !block?.hasMore;
     if (endsImport) this.#importEnd = file.offset;
-    if (file.status === "same") file.seenMs = nowMs;
+    if (file.status === "same" && file.offset >= file.size)
+      file.seenMs = Math.max(file.seenMs, file.mtimeMs, nowMs - FILE_TIME_LAG_MS);
     // An empty file gets a position too, because it may be filled and rotated while the agent is
     // stopped.
     if (block !== undefined || !this.#isSaved || endsImport) this.savePosition();
@@ -189,6 +213,18 @@ export class FileTailer implements Reader {
   savePosition(): void {
     this.#processor.recordPosition(this.source, this.position);
     this.#isSaved = true;
+  }
+
+  /** Takes back the last read and marks the file as truncated, if it may have been. */
+  #wasCopied(before: FilePosition): boolean {
+    const { file } = this;
+    const after = { ...file };
+    // If the check throws, the lines of the last read must count as unread.
+    file.seek(before.offset, before);
+    const wasCopied = this.#mayHaveCopy(this, before);
+    if (wasCopied) file.status = "truncated";
+    else file.seek(after.offset, after);
+    return wasCopied;
   }
 
   #isLastLineDue(): boolean {
