@@ -220,6 +220,8 @@ export class FileSource implements Source {
       return block === undefined ? "no-data" : "reached-end";
     } catch (error) {
       tailers.stop(tailer);
+      // No line of a rejected file is owed, so its disappearance is no loss.
+      if (error instanceof NotTextError && file.offset === 0) tailers.recordFinished(tailer);
       this.#handleError(name, tailer.targets, error);
       return "no-data";
     }

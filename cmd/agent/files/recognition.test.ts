@@ -297,3 +297,16 @@ test("a file whose lines end in CR alone is skipped with the remedy", () =>
     );
     await expectLines(`${progress}done`, "next\rbar");
   }));
+
+test("replacing a file that was rejected for its line ends reports no loss", () =>
+  withHarness(async ({ folder, logPath, withAgent, expectLines }) => {
+    writeFileSync(logPath, "1\r2\r");
+    // Only an old unfinished line is examined at once.
+    utimesSync(logPath, 1000, 1000);
+    await withAgent(async ({ messages }) => {
+      await until("the file is rejected", () => messages.length > 0);
+      execSync("tr '\\r' '\\n' < app.log > .new; mv .new app.log", { cwd: folder });
+      await expectLines("1", "2");
+      assert.match(messages.join("\n"), /^.*CR alone.*$/);
+    });
+  }));

@@ -115,7 +115,7 @@ export class TailerManager {
     if (isDraining) {
       const log = this.active.get(tailer.name);
       if (log) skipArchiveOf(tailer.file, log.file);
-      this.#recordFinished(tailer);
+      this.recordFinished(tailer);
       this.#remove(tailer);
       // A restart would overlook a change of the log that has not been examined yet.
       if (log && tryStat(log.name)?.mtimeMs === log.file.mtimeMs) log.savePosition();
@@ -146,8 +146,8 @@ export class TailerManager {
     return this.#scanRotatedFiles(tailer).mayHaveCopy(file, { ...position, seenMs: file.seenMs });
   }
 
-  /** Records that a drained file needs no more reading, both in memory and for the next restart. */
-  #recordFinished(tailer: FileTailer): void {
+  /** Records that a file needs no more reading, both in memory and for the next restart. */
+  recordFinished(tailer: FileTailer): void {
     const { file, name } = tailer;
     const finalPosition = { ...file, isFinished: true };
     // Once a newer file has taken the name, the position under that name belongs to the newer file.
@@ -165,7 +165,11 @@ export class TailerManager {
    * Moves a new tailer to where reading of its file stopped, if that is known. If the position saved
    * under its name may belong to content that was rotated away, it is returned instead.
    */
-  #seekToSavedPosition(tailer: FileTailer, stat: Stats, hasChanged: boolean): FilePosition | undefined {
+  #seekToSavedPosition(
+    tailer: FileTailer,
+    stat: Stats,
+    hasChanged: boolean,
+  ): FilePosition | undefined {
     const { file, name } = tailer;
     const lastPosition = this.#savedOffsets.getLast(name);
     const resumedPosition =
@@ -288,7 +292,8 @@ export class TailerManager {
         const truncated = positions.find(({ createdMs }) => createdMs === log.file?.createdMs);
         const candidates = rotated.listCompressed();
         // The recovery deals with all of these, even if one is dated in the future.
-        if (log.file) log.file.seenMs = Math.max(log.file.seenMs, candidates.at(-1)?.modifiedMs ?? 0);
+        if (log.file)
+          log.file.seenMs = Math.max(log.file.seenMs, candidates.at(-1)?.modifiedMs ?? 0);
         const recovery = {
           name,
           targets,
