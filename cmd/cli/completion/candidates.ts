@@ -17,11 +17,16 @@ export async function findCandidates(
   const earlier = words.slice(0, -1);
   const current = words.at(-1) ?? "";
   const byName = new Map(commands.map((command) => [command.name, command]));
-  const index = earlier.findIndex((word) => byName.has(word) || word === "help");
+  // `labels` has only the flags that all commands share, which may also precede a command.
+  const sharedOptions = byName.get("labels")!.options;
+  const index = earlier.findIndex(
+    (word, position) =>
+      (byName.has(word) || word === "help") &&
+      !findOption(sharedOptions, earlier[position - 1])?.takesValue,
+  );
   const [name = "", next] = index < 0 ? [] : earlier.slice(index);
   const command = byName.get(`${name} ${next}`) ?? byName.get(name);
-  // `labels` has only the flags that all commands share, which may also precede a command.
-  const { options } = command ?? byName.get("labels")!;
+  const options = command?.options ?? sharedOptions;
   // In a group of short flags, as in `-qo raw` or `-oraw`, the first that takes a value ends the group.
   const letters = options.map(({ short, takesValue }) => (takesValue ? short : "")).join("");
   const group = `^-\\w*?([${letters}])`;
@@ -33,9 +38,7 @@ export async function findCandidates(
       .map(({ name, summary = "" }) => `${(prefix + name).slice(typed.length)}\t${summary}`);
   const offerWords = (names: readonly string[]) => offer(names.map((name) => ({ name })));
 
-  const option = options.find(({ name, short }) =>
-    [`--${name}`, `-${name}`, `-${short}`].includes(flag ?? ""),
-  );
+  const option = findOption(options, flag);
   if (option?.takesValue) return offerWords(option.choices);
   // The flags of serve may also have a single dash.
   if (current.startsWith("-"))
@@ -48,6 +51,12 @@ export async function findCandidates(
     return (await findLabelCandidates(words)).map((text) => `${text}\t`);
   }
   return next === undefined ? offerWords(command.subcommandNames) : [];
+}
+
+type Option = CommandDescription["options"][number];
+
+function findOption(options: readonly Option[], flag = ""): Option | undefined {
+  return options.find(({ name, short }) => [`--${name}`, `-${name}`, `-${short}`].includes(flag));
 }
 
 /** Bash splits words at `=` and `:`, and leaves their quotes in place. */

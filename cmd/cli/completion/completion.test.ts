@@ -18,6 +18,7 @@ test("bash completes commands, tools, options and their values", () =>
     assertCompletes(["volume"], ["volume", "volume_range"]);
     assertCompletes(["--addr", "http://x", "det"], ["detected-fields"]);
     assertCompletes(["-q", "lab"], ["labels"]);
+    assertCompletes(["--org-id", "query", "det"], ["detected-fields"]);
     assertCompletes(["--org"], ["--org-id"]);
     assertCompletes(["help", "ser"], ["serve", "series"]);
     assertCompletes(["compact", "ver"], ["verify"]);
@@ -67,6 +68,17 @@ test("fish completes commands, options and their values", {
     ]);
   });
 });
+
+for (const [shell, script] of [
+  ["bash", `x=compact; COMP_WORDS=(lokits '"$x"' ver); COMP_CWORD=2; _lokits; echo $COMPREPLY`],
+  ["fish", `set x compact; complete -C 'lokits $x ver'`],
+] as const)
+  test(`${shell} expands a variable in an earlier word`, { skip: skipIfMissing(shell) }, () =>
+    inFolder(async (folder) => {
+      const run = await prepareShell(shell, folder);
+      assert.equal(run(script).stdout.trim(), "verify");
+    }),
+  );
 
 test("the zsh script has valid syntax", { skip: skipIfMissing("zsh") }, async () => {
   const { stdout: script } = await lokits(["completion", "zsh"]);
