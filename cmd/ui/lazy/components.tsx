@@ -50,21 +50,32 @@ export function Card({
   );
 }
 
-/**
- * A scrollable table. A header prefixed with `#` marks a numeric column; a header prefixed with `_`
- * is visible only to screen readers.
- */
-export function Table({
-  name,
-  headers,
-  className = "",
-  children,
-}: {
-  name: string;
-  className?: string;
-  headers: readonly string[];
-  children: ComponentChildren;
-}) {
+interface TableProps {
+  readonly name: string;
+  readonly className?: string;
+  /**
+   * A prefix gives the kind of a column: `#` for numbers, `%` for meters and `_` for buttons. The
+   * headers of the last two are visible only to screen readers.
+   */
+  readonly headers: readonly string[];
+  /** The cells of each row. */
+  readonly rows: readonly (readonly ComponentChildren[])[];
+}
+
+const CELL_CLASSES: Readonly<Record<string, string>> = { "#": "number", "%": "share", _: "number" };
+
+/** A scrollable table. */
+export function Table({ name, headers, rows, className = "" }: TableProps) {
+  const renderCell = (cell: ComponentChildren, column: number) => {
+    const header = headers[column]!;
+    // A phone shows some tables without their headers, and this label before each number.
+    const label = header[0] === "#" ? header.slice(1).toLowerCase() : undefined;
+    return (
+      <td key={column} class={CELL_CLASSES[header[0]!]} data-label={label}>
+        {cell}
+      </td>
+    );
+  };
   return (
     <div class={`table ${className}`} role="group" aria-label={name} tabIndex={0}>
       <table>
@@ -72,14 +83,18 @@ export function Table({
           <tr>
             {headers.map((header) => (
               <th key={header} class={header[0] === "#" ? "number" : undefined}>
-                <span class={header[0] === "_" ? "visually-hidden" : undefined}>
-                  {header.replace(/^[#_]/, "")}
+                <span class={/^[%_]/.test(header) ? "visually-hidden" : undefined}>
+                  {header.replace(/^[#%_]/, "")}
                 </span>
               </th>
             ))}
           </tr>
         </thead>
-        <tbody>{children}</tbody>
+        <tbody>
+          {rows.map((cells, row) => (
+            <tr key={row}>{cells.map(renderCell)}</tr>
+          ))}
+        </tbody>
       </table>
     </div>
   );

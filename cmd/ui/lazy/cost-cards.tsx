@@ -90,21 +90,12 @@ function Report({ query, since }: { query: string; since: string }) {
                 name="Labels that multiply streams"
                 className="differences"
                 headers={["Label that multiplies streams", "#Values", "#Streams without it"]}
-              >
-                {report.labels.map(({ names, values, streamsWithout }) => (
-                  <tr key={names[0]}>
-                    <td>
-                      <code>{abbreviate(names.join(", "))}</code>
-                    </td>
-                    <td class="number" data-label="values">
-                      {formatCount(values)}
-                    </td>
-                    <td class="number" data-label="streams without it">
-                      {formatCount(streamsWithout)}
-                    </td>
-                  </tr>
-                ))}
-              </Table>
+                rows={report.labels.map(({ names, values, streamsWithout }) => [
+                  <code>{abbreviate(names.join(", "))}</code>,
+                  formatCount(values),
+                  formatCount(streamsWithout),
+                ])}
+              />
             )}
             <small>
               Sizes are before compression. Those of patterns come from a uniform sample, and
@@ -127,59 +118,47 @@ interface ItemsProps {
 function Items({ title, items, report, since }: ItemsProps) {
   if (items.length === 0) return null;
   const otherBytes = report.bytes - items.reduce((sum, { bytes }) => sum + bytes, 0);
-  const renderSize = (bytes: number) => (
-    <>
-      <td class="share">
-        <Meter share={bytes / report.bytes} />
-      </td>
-      <td class="number">
-        <b>{formatPercent(bytes / report.bytes)}</b>
-      </td>
-      <td class="number">{formatBytes(bytes)}</td>
-    </>
-  );
+  const toSizeCells = (bytes: number) => [
+    <Meter share={bytes / report.bytes} />,
+    <b>{formatPercent(bytes / report.bytes)}</b>,
+    formatBytes(bytes),
+  ];
+  const rows = items.map(({ selector, pattern, bytes, drop }) => {
+    const daily = projectDaily(drop.bytes, report.coveredMs);
+    return [
+      <>
+        <code>
+          <a href={searchUrl(drop.query, { from: `now-${since}`, to: "now" })}>
+            {abbreviate(selector, 300)}
+          </a>{" "}
+          {pattern && abbreviate(formatPattern(pattern), 300)}
+        </code>
+        <details>
+          <summary>
+            <small>
+              Drop to save {formatBytes(daily ?? drop.bytes)}
+              {daily !== undefined && " a day"}
+              {drop.errorBytes > 0 && <b>, including errors</b>}
+            </small>
+          </summary>
+          <small>
+            Add this to the end of the agent's <code>pipeline_stages</code>:
+          </small>
+          <Snippet name="drop stage" text={drop.stage} />
+        </details>
+      </>,
+      ...toSizeCells(bytes),
+    ];
+  });
+  if (otherBytes > items.length)
+    rows.push([<span class="muted">All others</span>, ...toSizeCells(otherBytes)]);
   return (
     <Table
       name={`Largest ${title.toLowerCase()}s`}
       className="differences costs"
-      headers={[title, "_Bar", "#Share", "#Size"]}
-    >
-      {items.map(({ selector, pattern, bytes, drop }, index) => {
-        const daily = projectDaily(drop.bytes, report.coveredMs);
-        return (
-          <tr key={index}>
-            <td>
-              <code>
-                <a href={searchUrl(drop.query, { from: `now-${since}`, to: "now" })}>
-                  {abbreviate(selector, 300)}
-                </a>{" "}
-                {pattern && abbreviate(formatPattern(pattern), 300)}
-              </code>
-              <details>
-                <summary>
-                  <small>
-                    Drop to save {formatBytes(daily ?? drop.bytes)}
-                    {daily !== undefined && " a day"}
-                    {drop.errorBytes > 0 && <b>, including errors</b>}
-                  </small>
-                </summary>
-                <small>
-                  Add this to the end of the agent's <code>pipeline_stages</code>:
-                </small>
-                <Snippet name="drop stage" text={drop.stage} />
-              </details>
-            </td>
-            {renderSize(bytes)}
-          </tr>
-        );
-      })}
-      {otherBytes > items.length && (
-        <tr>
-          <td class="muted">All others</td>
-          {renderSize(otherBytes)}
-        </tr>
-      )}
-    </Table>
+      headers={[title, "%Bar", "#Share", "#Size"]}
+      rows={rows}
+    />
   );
 }
 
@@ -196,25 +175,16 @@ export function TopQueriesCard() {
             name="Queries"
             className="differences"
             headers={["Query", "#Runs", "#Text read", "#Total time"]}
-          >
-            {data.map(({ query, actor, runs, bytes, totalMs }, index) => (
-              <tr key={index}>
-                <td>
-                  <code>{abbreviate(query, 400)}</code>
-                  {actor && <small> by {abbreviate(actor)}</small>}
-                </td>
-                <td class="number" data-label="runs">
-                  {formatCount(runs)}
-                </td>
-                <td class="number" data-label="read">
-                  {bytes > 0 ? formatBytes(bytes) : "–"}
-                </td>
-                <td class="number">
-                  <b>{formatDuration(totalMs)}</b>
-                </td>
-              </tr>
-            ))}
-          </Table>
+            rows={data.map(({ query, actor, runs, bytes, totalMs }) => [
+              <>
+                <code>{abbreviate(query, 400)}</code>
+                {actor && <small> by {abbreviate(actor)}</small>}
+              </>,
+              formatCount(runs),
+              bytes > 0 ? formatBytes(bytes) : "–",
+              <b>{formatDuration(totalMs)}</b>,
+            ])}
+          />
         )}
       </AsyncContent>
       <small>Those that this server has received in the last 12 to 24 hours.</small>

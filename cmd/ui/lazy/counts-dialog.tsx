@@ -15,25 +15,18 @@ export function CountsDialog() {
   const headers = state === "bytes" ? ["bytes"] : layers.map(({ name }) => abbreviate(name, 24));
   return (
     <Dialog title="Lines over time">
-      <Table name="Bars" headers={["From", ...headers.map((head) => `#${head}`)]}>
-        {bars.map((bar, index) => (
-          <tr key={index}>
-            <td>
-              <Button className="link" onClick={() => zoom(bar)}>
-                {displayTime(bar.start)}
-              </Button>
-            </td>
-            {(state === "bytes"
-              ? [formatBytes(bar.bytes)]
-              : layers.map(({ counts }) => formatCount(counts[index]!))
-            ).map((text, column) => (
-              <td class="number" key={column}>
-                {text}
-              </td>
-            ))}
-          </tr>
-        ))}
-      </Table>
+      <Table
+        name="Bars"
+        headers={["From", ...headers.map((head) => `#${head}`)]}
+        rows={bars.map((bar, index) => [
+          <Button className="link" onClick={() => zoom(bar)}>
+            {displayTime(bar.start)}
+          </Button>,
+          ...(state === "bytes"
+            ? [formatBytes(bar.bytes)]
+            : layers.map(({ counts }) => formatCount(counts[index]!))),
+        ])}
+      />
     </Dialog>
   );
 }

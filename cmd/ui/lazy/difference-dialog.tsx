@@ -87,42 +87,33 @@ function Differences({
     <Table
       name={`${title}s`}
       className="differences"
-      headers={[title, "_Shares", "#Here", "#Elsewhere", "_Filters"]}
-    >
-      {rows.map((row, index) => {
+      headers={[title, "%Shares", "#Here", "#Elsewhere", "_Filters"]}
+      rows={rows.map((row) => {
         const [here, elsewhere] = getShares(row, totals);
-        return (
-          <tr key={index}>
-            <td>
-              <Button className="entry" onClick={() => showLines(row)}>
-                <code>
-                  <span class="muted">{row.prefix}</span> {abbreviate(row.text, 300)}
-                </code>
-              </Button>
-              <small>
-                {" "}
-                <LineCount {...row} />
-                {row.lines === 0 && " elsewhere"}
-                {row.note && ` · ${abbreviate(row.note, 300)}`}
-              </small>
-            </td>
-            <td class="share">
-              <Meter share={here / largest} />
-              <Meter share={elsewhere / largest} className="other" />
-            </td>
-            <td class="number" data-label="here">
-              <b>{formatShare(here)}</b>
-            </td>
-            <td class="number muted" data-label="elsewhere">
-              {formatShare(elsewhere)}
-            </td>
-            <td class="number">
-              <FilterButtons {...row} />
-            </td>
-          </tr>
-        );
+        return [
+          <>
+            <Button className="entry" onClick={() => showLines(row)}>
+              <code>
+                <span class="muted">{row.prefix}</span> {abbreviate(row.text, 300)}
+              </code>
+            </Button>
+            <small>
+              {" "}
+              <LineCount {...row} />
+              {row.lines === 0 && " elsewhere"}
+              {row.note && ` · ${abbreviate(row.note, 300)}`}
+            </small>
+          </>,
+          <>
+            <Meter share={here / largest} />
+            <Meter share={elsewhere / largest} className="other" />
+          </>,
+          <b>{formatShare(here)}</b>,
+          <span class="muted">{formatShare(elsewhere)}</span>,
+          <FilterButtons {...row} />,
+        ];
       })}
-    </Table>
+    />
   );
 }
 

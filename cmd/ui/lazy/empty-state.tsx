@@ -121,19 +121,15 @@ function Reason({
             <code>name=value</code>. Text in quotes is literal.
           </p>
           {reason.stages.length > 0 && (
-            <Table name="Lines left after each stage" headers={["After", "_Share", "#Lines left"]}>
-              {reason.stages.map(({ stage, lines }, index) => (
-                <tr key={index}>
-                  <td>
-                    <code>{abbreviate(describeTextConditions(stage, query))}</code>
-                  </td>
-                  <td class="share">
-                    <Meter share={lines / reason.stages[0]!.lines} />
-                  </td>
-                  <td class="number">{formatCount(lines)}</td>
-                </tr>
-              ))}
-            </Table>
+            <Table
+              name="Lines left after each stage"
+              headers={["After", "%Share", "#Lines left"]}
+              rows={reason.stages.map(({ stage, lines }) => [
+                <code>{abbreviate(describeTextConditions(stage, query))}</code>,
+                <Meter share={lines / reason.stages[0]!.lines} />,
+                formatCount(lines),
+              ])}
+            />
           )}
           <Button className="main" onClick={() => setQuery(withoutStages(query))}>
             Search without filters

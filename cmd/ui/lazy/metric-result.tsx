@@ -130,31 +130,20 @@ export function MetricResult() {
           `#at ${selectedTime}`,
           "_Lines",
         ]}
-      >
-        {tableRows.map(([rank, column]) => (
-          <tr key={rank}>
-            <td>
-              <SeriesColour index={rank} />
-              <code title={abbreviate(formatSelector(column.labels), 1000)}>
-                {abbreviate(column.name)}
-              </code>
-            </td>
-            {aggregates.map((name) => (
-              <td class="number" key={name} data-label={name}>
-                {formatNumber(column[name])}
-              </td>
-            ))}
-            <td class="number" data-label={`at ${selectedTime}`}>
-              <b>{formatNumber(column.values[selectedIndex.value])}</b>
-            </td>
-            <td class="number">
-              <Button className="link" onClick={() => showLines(column)}>
-                Show logs
-              </Button>
-            </td>
-          </tr>
-        ))}
-      </Table>
+        rows={tableRows.map(([rank, column]) => [
+          <>
+            <SeriesColour index={rank} />
+            <code title={abbreviate(formatSelector(column.labels), 1000)}>
+              {abbreviate(column.name)}
+            </code>
+          </>,
+          ...aggregates.map((name) => formatNumber(column[name])),
+          <b>{formatNumber(column.values[selectedIndex.value])}</b>,
+          <Button className="link" onClick={() => showLines(column)}>
+            Show logs
+          </Button>,
+        ])}
+      />
     </Card>
   );
 }

@@ -143,17 +143,15 @@ function RemovalTable({
         will expire {when}
       </h3>
       {chunks > 0 && (
-        <Table name={`Expiring ${when}`} headers={["Stream", "#Lines", "#Size"]}>
-          {streams.map(({ stream, lines, bytes }) => (
-            <tr key={stream}>
-              <td>
-                <code>{abbreviate(stream)}</code>
-              </td>
-              <td class="number">{formatCount(lines)}</td>
-              <td class="number">{formatBytes(bytes)}</td>
-            </tr>
-          ))}
-        </Table>
+        <Table
+          name={`Expiring ${when}`}
+          headers={["Stream", "#Lines", "#Size"]}
+          rows={streams.map(({ stream, lines, bytes }) => [
+            <code>{abbreviate(stream)}</code>,
+            formatCount(lines),
+            formatBytes(bytes),
+          ])}
+        />
       )}
     </>
   );

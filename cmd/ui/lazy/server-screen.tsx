@@ -11,7 +11,7 @@ import { Button, ErrorMessage, Switch } from "../view/controls.tsx";
 import { useAsync } from "../view/use-async.ts";
 import { AsyncContent, Card, reportOutcome, Stats, Table } from "./components.tsx";
 import { ShipperSnippets, TestLineButton } from "./onboarding.tsx";
-import { Sources } from "./sources.tsx";
+import { formatAge, Sources } from "./sources.tsx";
 
 const REFRESH_MS = 3000;
 
@@ -103,21 +103,17 @@ function RejectionTable({ metrics: { rejected, refused } }: { metrics: ServerMet
   if (rejected.length === 0)
     return refused.length === 0 ? <p>None since this process started.</p> : null;
   return (
-    <Table name="Rejected lines by reason" headers={["Reason", "#Lines", "Setting"]}>
-      {rejected.map(({ reason, lines, setting, tenant }) => (
-        <tr key={tenant + reason}>
-          <td>
-            {reason} {hasMultipleTenants() && <small>{tenant}</small>}
-          </td>
-          <td class="number">
-            <b>{formatCount(lines)}</b>
-          </td>
-          <td>
-            <code>{setting}</code>
-          </td>
-        </tr>
-      ))}
-    </Table>
+    <Table
+      name="Rejected lines by reason"
+      headers={["Reason", "#Lines", "Setting"]}
+      rows={rejected.map(({ reason, lines, setting, tenant }) => [
+        <>
+          {reason} {hasMultipleTenants() && <small>{tenant}</small>}
+        </>,
+        <b>{formatCount(lines)}</b>,
+        <code>{setting}</code>,
+      ])}
+    />
   );
 }
 
@@ -125,21 +121,15 @@ function RefusalTable({ metrics: { refused } }: { metrics: ServerMetrics }) {
   if (refused.length === 0) return null;
   return (
     <>
-      <Table name="Refused pushes by status" headers={["Status", "#Pushes", "Setting"]}>
-        {refused.map(({ status, reason, pushes, setting }) => (
-          <tr key={status + setting}>
-            <td>
-              {status}: {reason}
-            </td>
-            <td class="number">
-              <b>{formatCount(pushes)}</b>
-            </td>
-            <td>
-              <code>{setting}</code>
-            </td>
-          </tr>
-        ))}
-      </Table>
+      <Table
+        name="Refused pushes by status"
+        headers={["Status", "#Pushes", "Setting"]}
+        rows={refused.map(({ status, reason, pushes, setting }) => [
+          `${status}: ${reason}`,
+          <b>{formatCount(pushes)}</b>,
+          <code>{setting}</code>,
+        ])}
+      />
       <small>The server's log has the full error of each kind, once a minute.</small>
     </>
   );
@@ -188,20 +178,16 @@ function ModulesCard({ refreshCount }: { refreshCount: number }) {
         )}
       </AsyncContent>
       {ring.value && (
-        <Table name="Ring members" headers={["Member", "Address", "State", "#Heartbeat"]}>
-          {ring.value.shards.map(({ id, address, state, timestamp }) => (
-            <tr key={id}>
-              <td>{abbreviate(id)}</td>
-              <td>
-                <code>{abbreviate(address)}</code>
-              </td>
-              <td>{state.toLowerCase()}</td>
-              <td class="number">
-                {formatDuration(Math.max(0, Date.now() - Date.parse(timestamp)))} ago
-              </td>
-            </tr>
-          ))}
-        </Table>
+        <Table
+          name="Ring members"
+          headers={["Member", "Address", "State", "#Heartbeat"]}
+          rows={ring.value.shards.map(({ id, address, state, timestamp }) => [
+            abbreviate(id),
+            <code>{abbreviate(address)}</code>,
+            state.toLowerCase(),
+            formatAge(timestamp),
+          ])}
+        />
       )}
     </Card>
   );

@@ -87,16 +87,14 @@ function Source({
             {targets.length < target_count && `The first ${targets.length} of `}
             {pluralize(target_count, /^docker(:|$)/.test(name) ? "container" : "file")}
           </summary>
-          <Table name={`Logs of ${name}`} headers={["Name", "State"]}>
-            {targets.map((target, index) => (
-              <tr key={index}>
-                <td>
-                  <code>{abbreviate(target.name)}</code>
-                </td>
-                <td>{abbreviate(target.detail, MAX_MESSAGE_CHARS)}</td>
-              </tr>
-            ))}
-          </Table>
+          <Table
+            name={`Logs of ${name}`}
+            headers={["Name", "State"]}
+            rows={targets.map((target) => [
+              <code>{abbreviate(target.name)}</code>,
+              abbreviate(target.detail, MAX_MESSAGE_CHARS),
+            ])}
+          />
         </details>
       )}
     </div>
@@ -111,6 +109,6 @@ function LastError({ title, time, message }: PastError & { title: string }) {
   );
 }
 
-function formatAge(time: string): string {
+export function formatAge(time: string): string {
   return `${formatDuration(Math.max(0, Date.now() - Date.parse(time)))} ago`;
 }

@@ -124,46 +124,26 @@ function UsageCard({ drilldownLabels }: { drilldownLabels: Signal<LabelMap> }) {
           ) : (
             <Table
               name="Bytes by value"
-              headers={[` ${label}`, "_Share", "#Size", "Over time", "#Growth", "_Split"]}
-            >
-              {usages.map((usage) => {
+              headers={[` ${label}`, "%Share", "#Size", "Over time", "#Growth", "_Split"]}
+              rows={usages.map((usage) => {
                 const rowLabels = { ...drilldownLabels.value, [label]: usage.value };
-                return (
-                  <tr key={usage.value}>
-                    <td>
-                      <a
-                        href={viewUrl({
-                          screen: "search",
-                          query: formatSelector(rowLabels),
-                          range,
-                        })}
-                      >
-                        {abbreviate(usage.value, 80)}
-                      </a>
-                    </td>
-                    <td class="share">
-                      <Meter share={usage.bytes / usages[0]!.bytes} />
-                    </td>
-                    <td class="number">
-                      <b>{formatBytes(usage.bytes)}</b>
-                    </td>
-                    <td>
-                      <Sparkline counts={usage.steps} />
-                    </td>
-                    <td class="number">{formatGrowth(usage)}</td>
-                    <td class="number">
-                      {labels.length > 1 && (
-                        <Button
-                          icon="listTree"
-                          name={`Split ${abbreviate(usage.value, 40)} by the next label`}
-                          onClick={() => (drilldownLabels.value = rowLabels)}
-                        />
-                      )}
-                    </td>
-                  </tr>
-                );
+                const url = viewUrl({ screen: "search", query: formatSelector(rowLabels), range });
+                return [
+                  <a href={url}>{abbreviate(usage.value, 80)}</a>,
+                  <Meter share={usage.bytes / usages[0]!.bytes} />,
+                  <b>{formatBytes(usage.bytes)}</b>,
+                  <Sparkline counts={usage.steps} />,
+                  formatGrowth(usage),
+                  labels.length > 1 && (
+                    <Button
+                      icon="listTree"
+                      name={`Split ${abbreviate(usage.value, 40)} by the next label`}
+                      onClick={() => (drilldownLabels.value = rowLabels)}
+                    />
+                  ),
+                ];
               })}
-            </Table>
+            />
           )
         }
       </AsyncContent>
