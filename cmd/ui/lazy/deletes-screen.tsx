@@ -4,7 +4,7 @@
  */
 
 import { useSignal } from "@preact/signals";
-import { useEffect, useRef } from "preact/hooks";
+import { useRef } from "preact/hooks";
 import { ALL_LABEL } from "../../../core/model/matcher.ts";
 import { searchInput, toLogQl } from "../state/actions.ts";
 import { copyToClipboard } from "../state/clipboard.ts";
@@ -24,6 +24,7 @@ import { formatCount, pluralize } from "../text/format-number.ts";
 import { displayRange, displayTime, zone } from "../text/time-zone.ts";
 import { Button, ErrorMessage } from "../view/controls.tsx";
 import { useAsync } from "../view/use-async.ts";
+import { useInterval } from "../view/use-interval.ts";
 import { AsyncContent, Card, LineExcerpt, reportOutcome } from "./components.tsx";
 import { Dialog } from "./dialog.tsx";
 
@@ -68,10 +69,7 @@ function Deletes() {
   const refreshCount = useSignal(0);
   const errorText = useSignal("");
   const result = useAsync(listDeletes, [refreshCount.value]);
-  useEffect(() => {
-    const timer = setInterval(() => document.hidden || refreshCount.value++, REFRESH_MS);
-    return () => clearInterval(timer);
-  }, []);
+  useInterval(() => refreshCount.value++, REFRESH_MS);
   // A second click must not report that the request no longer exists.
   const undoneIds = useRef(new Set<string>()).current;
   const undo = async (request: DeleteRequest) => {

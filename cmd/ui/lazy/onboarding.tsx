@@ -1,7 +1,6 @@
 /** Onboarding for an empty server: a button that sends a test line, and shipper configurations. */
 
 import { useSignal } from "@preact/signals";
-import { useEffect } from "preact/hooks";
 import { setQuery, setRange } from "../state/actions.ts";
 import { findOlderLines } from "../state/empty-result.ts";
 import { fetchLabelNames } from "../state/label-names.ts";
@@ -11,6 +10,7 @@ import { nowNs, resolveRange, toTimeRange } from "../state/time-range.ts";
 import { formatRfc3339 } from "../text/format-time.ts";
 import { Button, SegmentedControl } from "../view/controls.tsx";
 import { useAsync } from "../view/use-async.ts";
+import { useInterval } from "../view/use-interval.ts";
 import { Snippet } from "./components.tsx";
 import { Sources } from "./sources.tsx";
 
@@ -19,17 +19,11 @@ const POLL_INTERVAL_MS = 2000;
 export function FirstUse() {
   const searchesOlder = useSignal(false);
   const refreshCount = useSignal(0);
-  useEffect(() => {
-    const controller = new AbortController();
-    const timer = setInterval(() => {
-      if (!document.hidden) refreshCount.value++;
-      pollForLines(controller.signal).catch(() => {});
-    }, POLL_INTERVAL_MS);
-    return () => {
-      clearInterval(timer);
-      controller.abort();
-    };
-  }, []);
+  const poll = useAsync(
+    async (signal) => refreshCount.value > 0 && (await pollForLines(signal)),
+    [refreshCount.value],
+  );
+  useInterval(() => refreshCount.value++, poll.isFresh ? POLL_INTERVAL_MS : 0);
   return (
     <>
       <h2>No lines yet</h2>
@@ -87,7 +81,6 @@ export function ShipperSnippets() {
 }
 
 async function pollForLines(signal: AbortSignal): Promise<void> {
-  if (document.hidden) return;
   const names = await fetchLabelNames(
     resolveRange({ from: "now-30d", to: "now" }, nowNs()),
     signal,

@@ -1,6 +1,6 @@
 /** The server status screen: ingestion rates, rejected lines, modules, and the ring. */
 import { useSignal } from "@preact/signals";
-import { useEffect, useRef } from "preact/hooks";
+import { useRef } from "preact/hooks";
 import { apiFetch, errorMessage, getJson, post } from "../state/api.ts";
 import { fetchServerMetrics, type ServerMetrics } from "../state/server-metrics.ts";
 import { hasMultipleTenants, session } from "../state/session.ts";
@@ -9,6 +9,7 @@ import { formatBytes, formatCount } from "../text/format-number.ts";
 import { formatDuration } from "../text/format-time.ts";
 import { Button, ErrorMessage, Switch } from "../view/controls.tsx";
 import { useAsync } from "../view/use-async.ts";
+import { useInterval } from "../view/use-interval.ts";
 import { AsyncContent, Card, reportOutcome, Stats, Table } from "./components.tsx";
 import { ShipperSnippets, TestLineButton } from "./onboarding.tsx";
 import { formatAge, Sources } from "./sources.tsx";
@@ -42,13 +43,7 @@ export function ServerScreen() {
     },
     [refreshCount.value],
   );
-  useEffect(() => {
-    if (!metrics.isFresh || !autoRefresh.value) return;
-    const timer = setInterval(() => {
-      if (!document.hidden) refreshCount.value++;
-    }, REFRESH_MS);
-    return () => clearInterval(timer);
-  }, [metrics.isFresh, autoRefresh.value]);
+  useInterval(() => refreshCount.value++, metrics.isFresh && autoRefresh.value ? REFRESH_MS : 0);
   return (
     <>
       <Card

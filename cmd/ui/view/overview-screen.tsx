@@ -3,7 +3,6 @@
  * and shows when their errors began and which messages are most frequent.
  */
 import { useSignal } from "@preact/signals";
-import { useCallback, useRef } from "preact/hooks";
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
 import { estimateCost, formatCost } from "../state/cost.ts";
 import { incidentBounds, loadOverview, type Overview, type Service } from "../state/overview.ts";
@@ -42,9 +41,7 @@ export function OverviewScreen() {
     [range, by, refreshCount.value, confirmedRange.value],
   );
   // A refresh must not cancel a load that takes longer than the interval.
-  const isIdle = useRef(false);
-  isIdle.current = isFresh;
-  const refresh = useCallback(() => isIdle.current && refreshCount.value++, []);
+  const refresh = () => isFresh && refreshCount.value++;
   const overview = value?.overview;
   const services = overview?.services ?? [];
   const total = (key: "lines" | "errors") => sum(services.map((item) => sum(item[key])));
