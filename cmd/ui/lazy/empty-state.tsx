@@ -8,7 +8,7 @@ import {
   fetchRestrictions,
   MINUTE_NS,
 } from "../state/empty-result.ts";
-import { withoutStages } from "../state/query-edit.ts";
+import { extractSelector } from "../state/query-edit.ts";
 import { activeSearch, searchPhase } from "../state/search.ts";
 import { fetchServerMetrics } from "../state/server-metrics.ts";
 import { type TimeBounds, toTimeRange } from "../state/time-range.ts";
@@ -131,7 +131,7 @@ function Reason({
               ])}
             />
           )}
-          <Button className="main" onClick={() => setQuery(withoutStages(query))}>
+          <Button className="main" onClick={() => setQuery(extractSelector(query) ?? query)}>
             Search without filters
           </Button>
         </>

@@ -1,16 +1,10 @@
 /** Summarizes the fields of the loaded lines, with the frequency of each value. */
-import {
-  type FieldType,
-  inferFieldType,
-  mergeFieldTypes,
-} from "../../../core/analysis/patterns/field-type.ts";
 import type { Line } from "./line.ts";
 import { extractFields, type Field } from "./line-fields.ts";
 
 export interface FieldSummary {
   readonly name: string;
   readonly origin: Field["origin"];
-  readonly type: FieldType;
   /** The number of lines that have the field. */
   readonly count: number;
   /** Most frequent first. */
@@ -24,7 +18,6 @@ const RARE_SHARE = 0.03;
 
 interface FieldCounts {
   origin: Field["origin"];
-  type: FieldType | undefined;
   count: number;
   readonly values: Map<string, number>;
 }
@@ -41,14 +34,13 @@ export function summarizeFields(lines: readonly Line[]): readonly FieldSummary[]
       if (value === "") continue;
       let field = fields.get(name);
       if (field === undefined) {
-        field = { origin, type: undefined, count: 0, values: new Map() };
+        field = { origin, count: 0, values: new Map() };
         fields.set(name, field);
       }
       // A filter on the text's fields also sees labels and metadata.
       if (field.origin !== origin) field.origin = "text";
       field.count++;
       const valueCount = field.values.get(value);
-      if (valueCount === undefined) field.type = mergeFieldTypes(field.type, inferFieldType(value));
       if (valueCount !== undefined || field.values.size < MAX_VALUES) {
         field.values.set(value, (valueCount ?? 0) + 1);
       }
@@ -61,10 +53,9 @@ export function summarizeFields(lines: readonly Line[]): readonly FieldSummary[]
   };
   return [...fields]
     .sort(([a, left], [b, right]) => rank(left) - rank(right) || (a < b ? -1 : 1))
-    .map(([name, { origin, type, count, values }]) => ({
+    .map(([name, { origin, count, values }]) => ({
       name,
       origin,
-      type: type ?? "string",
       count,
       values: [...values].sort(([, a], [, b]) => b - a),
     }));

@@ -122,10 +122,6 @@ export function withStage(query: string, stage: string): string {
   return appendToPipeline(query, pipeline, `${isAmbiguous ? ' |= ""' : ""} ${stage}`);
 }
 
-export function withoutStages(query: string): string {
-  return extractSelector(query) ?? query;
-}
-
 /** Returns the query's first stream selector exactly as typed, such as `{app="shop"}`. */
 export function extractSelector(query: string): string | undefined {
   const pipeline = findPipeline(query);

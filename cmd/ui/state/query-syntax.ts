@@ -29,13 +29,10 @@ export interface HighlightSpan {
 
 export interface QueryCheck {
   readonly pieces: readonly HighlightSpan[];
-  readonly tokens: readonly Token[];
   /** The syntax error with the expected tokens; "" if the query is valid. */
   readonly errorText: string;
   /** The character offset of the error. */
   readonly errorOffset: number;
-  /** The tokens that would be valid at the error. */
-  readonly expected: readonly string[];
 }
 
 export const parserTable = new MessageTable(OUR_TABLE);
@@ -47,24 +44,12 @@ export function checkQuery(text: string): QueryCheck {
   const parseFailure = parserTable.findError(tokens);
   const badToken = parseFailure === undefined ? undefined : tokens[parseFailure.index];
   const errorOffset = badToken?.offset ?? error?.offset ?? -1;
-  const expected =
-    parseFailure === undefined
-      ? []
-      : parserTable
-          .listNextKinds(tokens.slice(0, parseFailure.index))
-          .filter((kind) => kind !== END)
-          .map(describeToken);
-  let errorText = error?.reason ?? "";
-  if (badToken !== undefined)
-    errorText =
-      suggestSpelling(tokens, parseFailure!.index) ?? formatSyntaxError(badToken, expected);
-  return {
-    pieces: highlight(text, { tokens, errorOffset }),
-    tokens,
-    errorText,
-    errorOffset,
-    expected,
-  };
+  const errorText =
+    badToken === undefined
+      ? (error?.reason ?? "")
+      : (suggestSpelling(tokens, parseFailure!.index) ??
+        formatSyntaxError(tokens, parseFailure!.index));
+  return { pieces: highlight(text, { tokens, errorOffset }), errorText, errorOffset };
 }
 
 /**
@@ -75,10 +60,7 @@ function suggestSpelling(tokens: readonly Token[], errorIndex: number): string |
   for (const index of [errorIndex - 1, errorIndex]) {
     const token = tokens[index];
     if (token?.kind !== IDENTIFIER) continue;
-    const keywords = parserTable
-      .listNextKinds(tokens.slice(0, index))
-      .map(describeToken)
-      .filter((word) => /^\w+$/.test(word));
+    const keywords = listExpected(tokens, index).filter((word) => /^\w+$/.test(word));
     const suggestion = nearest(token.text, keywords);
     if (suggestion && suggestion !== token.text)
       return `unknown word ${token.text}: did you mean ${suggestion}?`;
@@ -86,7 +68,15 @@ function suggestSpelling(tokens: readonly Token[], errorIndex: number): string |
   return undefined;
 }
 
-function formatSyntaxError({ kind, text }: Token, expected: readonly string[]): string {
+/** Describes the tokens that would be valid at an index. */
+function listExpected(tokens: readonly Token[], index: number): string[] {
+  const kinds = parserTable.listNextKinds(tokens.slice(0, index));
+  return kinds.filter((kind) => kind !== END).map(describeToken);
+}
+
+function formatSyntaxError(tokens: readonly Token[], errorIndex: number): string {
+  const { kind, text } = tokens[errorIndex]!;
+  const expected = listExpected(tokens, errorIndex);
   const message = kind === END ? "unexpected end of query" : `unexpected ${text}`;
   const listed =
     expected.length > MAX_LISTED_TOKENS ? [...expected.slice(0, MAX_LISTED_TOKENS), "…"] : expected;
