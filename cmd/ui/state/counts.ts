@@ -50,8 +50,9 @@ export async function countLines(
   query: string,
   bounds: TimeBounds,
   signal: AbortSignal,
+  { strict = false } = {},
 ): Promise<number> {
-  const parameters = { query, step: chooseStepSeconds(bounds, 10) };
+  const parameters = { query, step: chooseStepSeconds(bounds, 10), strict };
   const { series } = await fetchCounts("line_counts", bounds, parameters, signal);
   return series.flatMap(({ counts }) => counts).reduce((sum, [, lines]) => sum + lines, 0);
 }

@@ -7,8 +7,9 @@ import { splitInput } from "../../../core/logql/search/input.ts";
 import { formatRfc3339 } from "../text/format-time.ts";
 import { toLogQl } from "./actions.ts";
 import { apiFetch, encodeForm, getJson } from "./api.ts";
+import { countLines } from "./counts.ts";
 import { toPreviewQuery } from "./delete-query.ts";
-import { fetchLines, streamHistogram } from "./fetch-lines.ts";
+import { fetchLines } from "./fetch-lines.ts";
 import type { Line } from "./line.ts";
 import { listGlobalStages } from "./query-edit.ts";
 import { isLogQuery } from "./query-syntax.ts";
@@ -64,10 +65,8 @@ export async function previewDelete(
     end: end > now ? now : end - (end % NS_PER_MS),
   };
   const lines = await fetchLines({ ...request, limit: 10 }, signal);
-  let count = 0;
-  for await (const steps of streamHistogram(request, signal)) {
-    for (const lines of steps.flatMap(({ levels }) => Object.values(levels))) count += lines;
-  }
+  // A count that lacks lines would understate what the request deletes.
+  const count = await countLines(request.query, request, signal, { strict: true });
   return { ...request, query, count, lines };
 }
 

@@ -1,6 +1,6 @@
 /**
- * Fetches log lines, and their counts over time, for the web UI. The server streams both as one
- * JSON record per line, so results can be shown before the response is complete.
+ * Fetches log lines for the web UI. The server streams them as one JSON record per line,
+ * so results can be shown before the response is complete.
  */
 
 import { type ApiParameters, post, readBodyLines } from "./api.ts";
@@ -36,26 +36,4 @@ export async function fetchLines(parameters: ApiParameters, signal: AbortSignal)
   const batches: Line[][] = [];
   for await (const batch of streamLines(parameters, signal)) batches.push(batch);
   return batches.flat();
-}
-
-/** The number of lines of each log level in one time step. */
-export interface HistogramStep {
-  readonly time: string;
-  readonly levels: Readonly<Record<string, number>>;
-}
-
-export async function* streamHistogram(
-  parameters: ApiParameters,
-  signal: AbortSignal,
-): AsyncGenerator<HistogramStep[]> {
-  for await (const texts of readBodyLines(
-    await post("loki/api/v1/histogram", parameters, { signal }),
-  )) {
-    signal.throwIfAborted();
-    const steps = texts.map((text) => JSON.parse(text) as HistogramStep & { error?: string });
-    const error = steps.at(-1)?.error;
-    if (error !== undefined) throw new Error(error);
-    // Records without a time are not histogram steps.
-    yield steps.filter((step) => "time" in step);
-  }
 }

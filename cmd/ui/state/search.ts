@@ -227,7 +227,7 @@ export async function fetchWithWarnings<T>(
 ): Promise<T> {
   const response = await postJson<{ data: T; warnings?: string[] }>(
     `loki/api/v1/${route}`,
-    { ...parameters, strict: false },
+    { strict: false, ...parameters },
     { signal },
   );
   addWarnings(response.warnings);
