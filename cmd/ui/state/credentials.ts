@@ -3,13 +3,14 @@
  * also kept in its sessionStorage and passed to new tabs, so they last until every tab is closed.
  */
 import { signal } from "@preact/signals";
+import { readStored, writeStored } from "./browser-storage.ts";
 
 const KEY = "lokits.authorization";
 /** The key from the link that `serve --collect` prints. Unlike a cookie, it stays with this port. */
 const LINK_KEY = "lokits.link";
 
 /** The value of the `Authorization` header, or "" if the user is not signed in. */
-export const credentials = signal(loadCredentials() || loadLinkKey());
+export const credentials = signal(readStored("sessionStorage", KEY) || loadLinkKey());
 /** What the server requires before it serves requests: credentials, a tenant, or nothing (""). */
 export const needsSignIn = signal<"" | "credentials" | "tenant">("");
 /** Whether the last 401 response said that the server has an OpenID Connect provider. */
@@ -35,7 +36,7 @@ export function sendToOtherTabs(message: TabMessage): void {
 export function listenToOtherTabs(onSignIn: () => void): void {
   otherTabs.onmessage = ({ data: message }: MessageEvent<TabMessage>) => {
     if (message.kind === "request") {
-      const header = loadCredentials();
+      const header = readStored("sessionStorage", KEY);
       if (header !== "") sendToOtherTabs({ kind: "credentials", header });
     } else if (message.kind === "credentials") {
       if (credentials.value !== "" || needsSignIn.value !== "credentials") return;
@@ -50,8 +51,7 @@ export function listenToOtherTabs(onSignIn: () => void): void {
 }
 
 export function basicAuthHeader(name: string, password: string): string {
-  const bytes = new TextEncoder().encode(`${name}:${password}`);
-  return `Basic ${btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""))}`;
+  return `Basic ${btoa(String.fromCharCode(...new TextEncoder().encode(`${name}:${password}`)))}`;
 }
 
 export function storeCredentials(
@@ -60,38 +60,19 @@ export function storeCredentials(
 ): void {
   credentials.value = header;
   forgetLinkKey();
-  try {
-    if (staysSignedIn && header !== "") sessionStorage.setItem(KEY, header);
-    else sessionStorage.removeItem(KEY);
-  } catch {
-    // Without storage, the credentials last until the page is closed.
-  }
+  writeStored("sessionStorage", KEY, staysSignedIn ? header : "");
 }
 
 function loadLinkKey(): string {
-  let key = /^#key=(\w+)$/.exec(location.hash)?.[1];
-  if (key) history.replaceState(null, "", location.pathname);
-  try {
-    if (key) localStorage.setItem(LINK_KEY, key);
-    key ??= localStorage.getItem(LINK_KEY) ?? "";
-  } catch {
-    // Without storage, the key lasts until the page is closed.
+  const linked = /^#key=(\w+)$/.exec(location.hash)?.[1];
+  if (linked) {
+    history.replaceState(null, "", location.pathname);
+    writeStored("localStorage", LINK_KEY, linked);
   }
-  return key ? `Bearer ${key}` : "";
+  const key = linked ?? readStored("localStorage", LINK_KEY);
+  return key && `Bearer ${key}`;
 }
 
 export function forgetLinkKey(): void {
-  try {
-    localStorage.removeItem(LINK_KEY);
-  } catch {
-    // Without storage, nothing was saved.
-  }
-}
-
-function loadCredentials(): string {
-  try {
-    return sessionStorage.getItem(KEY) ?? "";
-  } catch {
-    return "";
-  }
+  writeStored("localStorage", LINK_KEY, "");
 }

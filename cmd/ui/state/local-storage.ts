@@ -1,13 +1,11 @@
 /** Signals that persist in localStorage, and follow what other tabs store there. */
 import { computed, effect, type ReadonlySignal, type Signal, signal } from "@preact/signals";
+import { readStored, writeStored } from "./browser-storage.ts";
 import { session } from "./session.ts";
 
 /** Counts the writes of all tabs, so that signals derived from the storage are computed again. */
 const revision = signal(0);
 addEventListener("storage", () => revision.value++);
-
-/** Values that could not be stored, as in a private window. They last until the page is closed. */
-const unstored = new Map<string, string>();
 
 export interface UserEntries {
   readonly entries: ReadonlySignal<URLSearchParams>;
@@ -55,20 +53,10 @@ export function persistedBoolean(name: string, initial: boolean): Signal<boolean
 
 function read(name: string): string {
   void revision.value;
-  try {
-    return unstored.get(name) ?? localStorage.getItem(`lokits.${name}`) ?? "";
-  } catch {
-    return "";
-  }
+  return readStored("localStorage", `lokits.${name}`);
 }
 
 function write(name: string, value: string): void {
-  try {
-    if (value === "") localStorage.removeItem(`lokits.${name}`);
-    else localStorage.setItem(`lokits.${name}`, value);
-    unstored.delete(name);
-  } catch {
-    unstored.set(name, value);
-  }
+  writeStored("localStorage", `lokits.${name}`, value);
   revision.value = revision.peek() + 1;
 }
