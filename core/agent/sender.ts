@@ -14,10 +14,15 @@ import type { Batch } from "./batcher.ts";
 import type { ClientConfig } from "./config/client.ts";
 import type { DeferredBatches } from "./deferred-batches.ts";
 import { DeferredRetry, type LimitScope, type Outcome } from "./deferred-batches.ts";
-import { withExternalLabels } from "./external-labels.ts";
 import type { Queue } from "./queue.ts";
 import type { QueueRecord } from "./queue-record.ts";
-import { decodeStreams, halveBatch, splitLongLines, subBatch } from "./split-batch.ts";
+import {
+  decodeStreams,
+  halveBatch,
+  splitLongLines,
+  subBatch,
+  withExternalLabels,
+} from "./split-batch.ts";
 
 /** The result of one push. The status is -1 if there was no response. */
 export interface PushResult {
@@ -178,10 +183,7 @@ export class Sender {
     const { signal, rejections } = attempt;
     const { host } = config;
     const tenant = batch.tenant || config.tenant;
-    const body =
-      config.externalLabels.length === 0
-        ? batch.body
-        : withExternalLabels(batch.body, config.externalLabels);
+    const body = withExternalLabels(batch, config.externalLabels);
     if (rejections === undefined)
       meter.count("promtail_encoded_bytes_total", body.length, { host });
     for (let attempts = 1 + (rejections ?? 0); !this.hasGivenUp; attempts++) {

@@ -4,8 +4,8 @@
  */
 import type { Batch } from "../../../core/agent/batcher.ts";
 import { CommittedPositions } from "../../../core/agent/committed-positions.ts";
-import { withExternalLabels } from "../../../core/agent/external-labels.ts";
 import type { Put } from "../../../core/agent/processor.ts";
+import { withExternalLabels } from "../../../core/agent/split-batch.ts";
 import { decodeProto } from "../../../core/ingest/codec/decode-proto.ts";
 import { snappyDecodeBlock } from "../../../core/lib/compress/snappy.ts";
 import { parseLabels } from "../../../core/lib/labels/parse-labels.ts";
@@ -53,13 +53,12 @@ export async function openBucketSink(
   const committed = new CommittedPositions(["bucket"], state);
   let lastPut = Promise.resolve(true);
   let failure = undefined as unknown;
-  const storeBatch = async ({ tenant, body }: Batch) => {
+  const storeBatch = async (batch: Batch) => {
+    const { tenant } = batch;
     if (!sinks.has(tenant)) sinks.set(tenant, defaultSink.forTenant(tenant));
-    const labelledBody = client?.externalLabels.length
-      ? withExternalLabels(body, client.externalLabels)
-      : body;
+    const body = withExternalLabels(batch, client?.externalLabels ?? []);
     for (const { labelText, rows } of decodeProto(
-      snappyDecodeBlock(labelledBody, MAX_DECODED_BATCH_BYTES),
+      snappyDecodeBlock(body, MAX_DECODED_BATCH_BYTES),
     )) {
       const labels = parseLabels(labelText).filter(([, value]) => value !== "");
       // Copy the rows, which would otherwise pin the buffer of the whole batch.
