@@ -1,4 +1,5 @@
 /** A log entry in a pipeline, with the values that stages have extracted from it. */
+import { formatFloat } from "../lib/go/float.ts";
 import type { Label } from "../model/labels.ts";
 import type { LabelSet } from "./label-set.ts";
 import type { Position, UsedTimes } from "./positions.ts";
@@ -107,18 +108,6 @@ export class Entry {
  */
 export function formatExtracted(value: ExtractedValue | undefined): string | undefined {
   if (value === null || value === undefined) return undefined;
-  if (typeof value === "number") return formatDecimal(value);
+  if (typeof value === "number") return formatFloat(value);
   return String(value);
-}
-
-function formatDecimal(value: number): string {
-  if (Object.is(value, -0)) return "-0";
-  const text = String(value);
-  // Only exponent notation, such as `1.5e-7`, matches. Any other text is already in its final form.
-  const [, sign = "", digits = "", fraction = "", exponent = "0"] =
-    /^(-?)(\d+)(?:\.(\d+))?e([+-]\d+)$/.exec(text) ?? [];
-  if (digits === "") return text;
-  const places = Number(exponent);
-  if (places < 0) return `${sign}0.${"0".repeat(-places - 1)}${digits}${fraction}`;
-  return `${sign}${digits}${fraction.padEnd(places, "0")}`;
 }
