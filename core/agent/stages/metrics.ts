@@ -4,11 +4,7 @@ import { parseGoFloat } from "../../lib/go/float.ts";
 import { GoError } from "../../lib/go/go-error.ts";
 import { byteSize } from "../../lib/template/byte-text.ts";
 import { type Entry, type ExtractedValue, formatExtracted } from "../entry.ts";
-import {
-  type PipelineMetric,
-  type PipelineMetrics,
-  VALID_METRIC_NAME,
-} from "../pipeline-metrics.ts";
+import { type PipelineMetric, VALID_METRIC_NAME } from "../pipeline-metrics.ts";
 import type { SimpleStage, StageDeps } from "../stage.ts";
 import { type Decoded, decodeStage, isMap, rewordError, type YamlValue } from "../stage-config.ts";
 
@@ -32,6 +28,7 @@ const CONFIG_SCHEMA = {
 type Config = Decoded<typeof CONFIG_SCHEMA>;
 
 const KINDS = ["counter", "gauge", "histogram"] as const;
+const ACTIONS = { counter: ["inc", "add"], gauge: ["set", "inc", "dec", "add", "sub"] };
 const DEFAULT_IDLE_MS = 300_000;
 const DEFAULT_BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
@@ -69,70 +66,45 @@ function compileMetric(
   }
   const idleMs = parseIdleMs(settings.max_idle_duration);
   const { metrics } = deps;
-  const step = UPDATERS[kind](fullName, source, metricConfig, metrics);
+  const action =
+    kind === "histogram" ? "observe" : parseAction(metricConfig.action, ACTIONS[kind], kind);
+  const countsAllLines = kind === "counter" && checkCounter(metricConfig, action);
   metrics.add({ name: fullName, kind, help, idleMs, buckets });
-  return step;
+  const findAmount = (entry: Entry): number | undefined => {
+    if (countsAllLines) return metricConfig.count_entry_bytes ? byteSize(entry.line) : 1;
+    const extracted = entry.getExtracted(source);
+    if (extracted === undefined || !matchesValue(extracted, metricConfig.value)) return undefined;
+    return action === "inc" || action === "dec" ? 1 : toNumber(extracted);
+  };
+  const sign = action === "dec" || action === "sub" ? -1 : 1;
+  return (entry) => {
+    const amount = findAmount(entry);
+    // A counter ignores negative amounts, because a decrease would look like a reset.
+    if (amount === undefined || (kind === "counter" && !(amount >= 0))) return;
+    if (kind === "histogram") metrics.observe(fullName, entry.labels, amount);
+    else
+      metrics.change(fullName, entry.labels, (old) =>
+        action === "set" ? amount : old + sign * amount,
+      );
+  };
 }
 
-type CreateUpdater = (
-  name: string,
-  source: string,
-  config: Config,
-  metrics: PipelineMetrics,
-) => (entry: Entry) => void;
-
-const UPDATERS: Readonly<Record<PipelineMetric["kind"], CreateUpdater>> = {
-  counter(name, source, config, metrics) {
-    const { match_all: matchAll = false, count_entry_bytes: countsBytes = false, value } = config;
-    const action = parseAction(config.action, ["inc", "add"], "counter");
-    if (matchAll && value !== undefined) {
-      throw new GoError(
-        "`match_all: true` cannot be combined with `value`, please remove `match_all` or `value`",
-      );
-    }
-    if (countsBytes && !matchAll) {
-      throw new GoError("`count_entry_bytes: true` can only be set with `match_all: true`");
-    }
-    if (countsBytes && action !== "add") {
-      throw new GoError("`count_entry_bytes: true` can only be used with `action: add`");
-    }
-    const add = (entry: Entry, amount: number) => {
-      // Ignore negative amounts, because a decrease would look like a counter reset.
-      if (amount >= 0) metrics.change(name, entry.labels, (sum) => sum + amount);
-    };
-    if (matchAll) return (entry) => add(entry, countsBytes ? byteSize(entry.line) : 1);
-    return (entry) => {
-      const extracted = entry.getExtracted(source);
-      if (extracted === undefined || !matchesValue(extracted, value)) return;
-      const amount = action === "inc" ? 1 : toNumber(extracted);
-      if (amount !== undefined) add(entry, amount);
-    };
-  },
-
-  gauge(name, source, config, metrics) {
-    const { value } = config;
-    const action = parseAction(config.action, ["set", "inc", "dec", "add", "sub"], "gauge");
-    return (entry) => {
-      const extracted = entry.getExtracted(source);
-      if (extracted === undefined || !matchesValue(extracted, value)) return;
-      const number = action === "inc" || action === "dec" ? 1 : toNumber(extracted);
-      if (number === undefined) return;
-      metrics.change(name, entry.labels, (old) => {
-        if (action === "set") return number;
-        return action === "inc" || action === "add" ? old + number : old - number;
-      });
-    };
-  },
-
-  histogram(name, source, { value }, metrics) {
-    return (entry) => {
-      const extracted = entry.getExtracted(source);
-      if (extracted === undefined || !matchesValue(extracted, value)) return;
-      const number = toNumber(extracted);
-      if (number !== undefined) metrics.observe(name, entry.labels, number);
-    };
-  },
-};
+/** Throws if a counter's settings conflict. Returns whether it counts every line. */
+function checkCounter(config: Config, action: string): boolean {
+  const { match_all: matchAll = false, count_entry_bytes: countsBytes = false, value } = config;
+  if (matchAll && value !== undefined) {
+    throw new GoError(
+      "`match_all: true` cannot be combined with `value`, please remove `match_all` or `value`",
+    );
+  }
+  if (countsBytes && !matchAll) {
+    throw new GoError("`count_entry_bytes: true` can only be set with `match_all: true`");
+  }
+  if (countsBytes && action !== "add") {
+    throw new GoError("`count_entry_bytes: true` can only be used with `action: add`");
+  }
+  return matchAll;
+}
 
 function parseAction(
   configured: string | undefined,
