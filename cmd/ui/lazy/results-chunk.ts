@@ -4,19 +4,9 @@
  * small.
  */
 
-import { NoLines } from "./empty-state.tsx";
-import { OutageNotice } from "./outage-notice.tsx";
-import { FiringAlerts, ServiceMessages } from "./overview-details.tsx";
-import { SearchError } from "./query-advice.tsx";
-import { SearchResults } from "./search-results.tsx";
-import { TrialNotice } from "./trial-notice.tsx";
-
-export const COMPONENTS = {
-  FiringAlerts,
-  NoLines,
-  OutageNotice,
-  SearchError,
-  SearchResults,
-  ServiceMessages,
-  TrialNotice,
-};
+export { NoLines } from "./empty-state.tsx";
+export { OutageNotice } from "./outage-notice.tsx";
+export { FiringAlerts, ServiceMessages } from "./overview-details.tsx";
+export { SearchError } from "./query-advice.tsx";
+export { SearchResults } from "./search-results.tsx";
+export { TrialNotice } from "./trial-notice.tsx";

@@ -3,14 +3,7 @@
  * JavaScript bundle, which view/lazy.tsx downloads when one is first opened, to keep the first load
  * small.
  */
-import { AlertsScreen } from "./alerts-screen.tsx";
-import { DeletesScreen } from "./deletes-screen.tsx";
-import { ServerScreen } from "./server-screen.tsx";
-import { StorageScreen } from "./storage-screen.tsx";
-
-export const COMPONENTS = {
-  alerts: AlertsScreen,
-  storage: StorageScreen,
-  deletes: DeletesScreen,
-  server: ServerScreen,
-};
+export { AlertsScreen as alerts } from "./alerts-screen.tsx";
+export { DeletesScreen as deletes } from "./deletes-screen.tsx";
+export { ServerScreen as server } from "./server-screen.tsx";
+export { StorageScreen as storage } from "./storage-screen.tsx";

@@ -17,14 +17,14 @@ interface LoaderProps<Components, Name extends keyof Components> {
 }
 
 /** Returns a component that renders one of a chunk's components by name. */
-function createLoader<Components>(importChunk: () => Promise<{ COMPONENTS: Components }>) {
+function createLoader<Components>(importChunk: () => Promise<Components>) {
   const components = signal<Components | undefined>(undefined);
   return function Loader<Name extends keyof Components>({
     component,
     props,
   }: LoaderProps<Components, Name>) {
     useEffect(() => {
-      importChunk().then((chunk) => (components.value = chunk.COMPONENTS), reportLoadFailure);
+      importChunk().then((chunk) => (components.value = chunk), reportLoadFailure);
     }, []);
     if (!components.value) return null;
     return h(components.value[component] as FunctionComponent, props ?? {});
