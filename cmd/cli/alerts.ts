@@ -1,6 +1,6 @@
 /** `lokits alerts`: lists a server's firing and pending alerts, and the rules that fail. */
 
-import { type ArgsDef, defineCommand } from "citty";
+import type { ArgsDef } from "citty";
 import { formatTime } from "../../core/lib/go/time-layout.ts";
 import { createLabels, printLabels } from "../../core/lib/labels/labels.ts";
 import { pluralize } from "../../core/lib/text/pluralize.ts";
@@ -9,11 +9,12 @@ import { msToNs } from "../../core/model/time.ts";
 import { Client } from "../client/client.ts";
 import { CLIENT_ARGS, GLOBAL_ARGS, parseClientOptions } from "../client/client-flags.ts";
 import { getListField } from "../client/response.ts";
+import type { Flags } from "../terminal/flags.ts";
 import { print, REPORT_OUTPUT_ARG } from "../terminal/output.ts";
 import { warn } from "../terminal/stderr-log.ts";
 import { formatTextTable } from "../terminal/text-table.ts";
 import { resolveTimezone } from "../terminal/timezone.ts";
-import { parseApiFlags } from "./logcli/loki-api.ts";
+import { defineApiCommand } from "./logcli/loki-api.ts";
 
 const args: ArgsDef = {
   output: REPORT_OUTPUT_ARG,
@@ -22,19 +23,16 @@ const args: ArgsDef = {
   quiet: GLOBAL_ARGS["quiet"]!,
 };
 
-export const command = defineCommand({
-  meta: {
-    name: "alerts",
-    description: `List the firing and pending alerts of a server
+export const command = defineApiCommand({
+  description: `List the firing and pending alerts of a server
 
 The exit code is 1 if a rule cannot be evaluated, because its alerts may then be missing.
 
 Examples:
   lokits alerts
   lokits alerts -o jsonl | jq -r .query`,
-  },
   args,
-  run: ({ rawArgs }) => listAlerts(rawArgs),
+  run: listAlerts,
 });
 
 interface RuleJson {
@@ -53,8 +51,7 @@ interface AlertJson {
   readonly annotations?: Readonly<Record<string, string>>;
 }
 
-async function listAlerts(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseApiFlags(rawArgs, args);
+async function listAlerts(flags: Flags): Promise<number> {
   const zone = resolveTimezone(flags);
   // Unlike the route for alerts, this one also has their queries and the failures of rules.
   const { data, warnings = [] } = (await new Client(parseClientOptions(flags)).get(

@@ -1,6 +1,6 @@
 /** `lokits outliers`: prints the field values and messages that set a time range apart. */
 
-import { type ArgsDef, defineCommand } from "citty";
+import type { ArgsDef } from "citty";
 import { systemClock } from "../../adapters/runtime/bun/clock.ts";
 import { stripPatternTimestamp } from "../../core/analysis/logfile/line-layout.ts";
 import { formatTime } from "../../core/lib/go/time-layout.ts";
@@ -11,12 +11,12 @@ import { msToNs, NS_PER_SECOND } from "../../core/model/time.ts";
 import type { AnalyzedRange, Outliers, SideCounts } from "../../core/ports/analysis.ts";
 import { CLIENT_ARGS, GLOBAL_ARGS } from "../client/client-flags.ts";
 import { parseSearchInput, translateForRemote } from "../query/search-syntax.ts";
-import { UsageError } from "../terminal/flags.ts";
+import { type Flags, UsageError } from "../terminal/flags.ts";
 import { print, REPORT_OUTPUT_ARG } from "../terminal/output.ts";
 import { formatTextTable } from "../terminal/text-table.ts";
 import { parseTime, parseTimeRangeFlags } from "../terminal/time-flags.ts";
 import { resolveTimezone } from "../terminal/timezone.ts";
-import { openApi, parseApiFlags } from "./logcli/loki-api.ts";
+import { defineApiCommand, openApi } from "./logcli/loki-api.ts";
 import {
   parseRemoteLocation,
   STORE_ARGS,
@@ -50,24 +50,20 @@ const args: ArgsDef = {
   quiet: GLOBAL_ARGS["quiet"]!,
 };
 
-export const command = defineCommand({
-  meta: {
-    name: "outliers",
-    description: `Show what is different in a time range
+export const command = defineApiCommand({
+  description: `Show what is different in a time range
 
 Examples:
   lokits outliers --since 15m
   lokits outliers app=shop --from 14:05 --to 14:20
   lokits outliers '{app="shop"}' --since 1h --baseline-from yesterday`,
-  },
   args,
-  run: ({ rawArgs }) => showOutliers(rawArgs),
+  run: showOutliers,
 });
 
 const HOUR_NS = 3600n * NS_PER_SECOND;
 
-async function showOutliers(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseApiFlags(rawArgs, args);
+async function showOutliers(flags: Flags): Promise<number> {
   const zone = resolveTimezone(flags);
   const now = systemClock.now();
   const { start, end = now } = parseTimeRangeFlags(flags, now);

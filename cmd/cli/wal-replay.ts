@@ -5,7 +5,7 @@
 
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { type ArgsDef, defineCommand } from "citty";
+import type { ArgsDef } from "citty";
 import { LocalWalDisk } from "../../adapters/disk/log-disk.ts";
 import { withWalSnapshot } from "../../adapters/disk/wal-snapshot.ts";
 import { Ingester } from "../../core/ingest/ingester/ingester.ts";
@@ -25,10 +25,11 @@ import { tryParseQuery } from "../query/user-query.ts";
 import { COMMAND_LIMITS } from "../stores/command-limits.ts";
 import { openWritableBuckets } from "../stores/open-buckets.ts";
 import { expandAngleSelectors } from "../terminal/angle-selectors.ts";
-import { parseFlags, rejectExtraArgs, rejectFlags, UsageError } from "../terminal/flags.ts";
+import { type Flags, rejectFlags, UsageError } from "../terminal/flags.ts";
 import { LineFormat } from "../terminal/line-format.ts";
 import { reportOmissions } from "../terminal/omissions.ts";
 import { Output } from "../terminal/output.ts";
+import { defineFlagCommand } from "./define-command.ts";
 import { buildLineOptions, LINE_FORMAT_ARGS } from "./query/query-flags.ts";
 
 const args: ArgsDef = {
@@ -52,25 +53,19 @@ const args: ArgsDef = {
   ...LINE_FORMAT_ARGS,
 };
 
-export const command = defineCommand({
-  meta: {
-    name: "wal-replay",
-    description: `Print, verify or store a lokits or Loki write-ahead log
+export const command = defineFlagCommand({
+  description: `Print, verify or store a lokits or Loki write-ahead log
 
 Examples:
   lokits wal-replay /var/loki/wal '{app="shop"}' --output jsonl
   lokits wal-replay /var/loki/wal --verify
   lokits wal-replay /var/loki/wal --store file:///srv/loki`,
-  },
   args,
-  run: ({ rawArgs }) => walReplay(rawArgs),
+  run: walReplay,
 });
 
-async function walReplay(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseFlags(rawArgs, args);
-  const [dir, selector] = flags.positionals;
-  if (dir === undefined) throw new UsageError("a WAL directory is required");
-  rejectExtraArgs(flags, args);
+async function walReplay(flags: Flags): Promise<number> {
+  const [dir = "", selector] = flags.positionals;
   rejectFlags(flags, ["stdin"], "on a WAL");
   if (!flags.wasPassed("store")) rejectFlags(flags, ["config.file"], "without --store");
   if (selector !== undefined) rejectFlags(flags, ["store", "verify"], "with a selector");

@@ -2,7 +2,8 @@
  * `lokits compact accept-loss`: says which lines are lost for good, and lets queries of their time
  * range succeed without them. It handles a bucket's chunks, and a running server's WAL.
  */
-import { type ArgsDef, defineCommand } from "citty";
+
+import type { ArgsDef } from "citty";
 import { DAMAGED_PUSHES_PREFIX } from "../../../core/ingest/inbox/push-object.ts";
 import { printLabels } from "../../../core/lib/labels/labels.ts";
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
@@ -20,11 +21,10 @@ import { TIME_RANGE_ARGS } from "../query/query-flags.ts";
 import {
   BUCKET_ARGS,
   createReporter,
+  defineBucketTool,
   forEachBucket,
-  parseSubcommandFlags,
   QUIET_ARGS,
   type Reporter,
-  runInterruptible,
 } from "./bucket-tools.ts";
 import { EXIT_LEASE_HELD, loadPassOptions, runWithLease } from "./pass.ts";
 
@@ -37,10 +37,8 @@ const args: ArgsDef = {
   ...QUIET_ARGS,
 };
 
-export const command = defineCommand({
-  meta: {
-    name: "compact accept-loss",
-    description: `List the lines that are lost for good, and let queries succeed without them
+export const command = defineBucketTool({
+  description: `List the lines that are lost for good, and let queries succeed without them
 
 With a bucket, it reads the chunks of the time range, by default all. It keeps what is readable of a
 damaged chunk, and removes the rest. With --addr, it accepts what that server's damaged WAL has lost.
@@ -49,13 +47,11 @@ Examples:
   lokits compact accept-loss --store file:///srv/loki --dry-run
   lokits compact accept-loss --store s3://logs --from 2026-03-01 --to 2026-03-02
   lokits compact accept-loss --addr http://127.0.0.1:3100`,
-  },
   args,
-  run: ({ rawArgs }) => runInterruptible((signal) => acceptLoss(rawArgs, signal)),
+  run: acceptLoss,
 });
 
-async function acceptLoss(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
-  const flags = parseSubcommandFlags(rawArgs, args);
+async function acceptLoss(flags: Flags, signal: AbortSignal): Promise<number> {
   const hasBucket = ["store", "data-dir", "config.file"].some(flags.wasPassed);
   // LOKI_ADDR does not count, because the server must be chosen on purpose.
   const hasServer = flags.wasPassed("addr");

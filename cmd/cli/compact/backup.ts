@@ -1,20 +1,19 @@
 /** `lokits compact backup`: makes a consistent copy of a store that servers may be using. */
 
-import { type ArgsDef, defineCommand } from "citty";
+import type { ArgsDef } from "citty";
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { type BackupReport, backUp } from "../../../core/storage/compactor/backup.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { openBucket } from "../../stores/open-buckets.ts";
-import { UsageError } from "../../terminal/flags.ts";
+import { type Flags, UsageError } from "../../terminal/flags.ts";
 import {
   assertTargetOutsideSource,
   BUCKET_ARGS,
   createReporter,
+  defineBucketTool,
   formatByteCount,
-  parseSubcommandFlags,
   QUIET_ARGS,
-  runInterruptible,
 } from "./bucket-tools.ts";
 import { NOT_ALL_LINES, openCopySource } from "./copy-source.ts";
 import { loadAppliedDeletes } from "./store-state.ts";
@@ -29,10 +28,8 @@ const args: ArgsDef = {
   ...QUIET_ARGS,
 };
 
-export const command = defineCommand({
-  meta: {
-    name: "compact backup",
-    description: `Make a consistent copy of a bucket, even while servers use it
+export const command = defineBucketTool({
+  description: `Make a consistent copy of a bucket, even while servers use it
 
 The copy has the rules, and every line that was flushed before the start. If the
 server's data directory is on this machine, it has the unflushed lines too.
@@ -43,13 +40,11 @@ Examples:
   lokits compact backup --data-dir lokits-data --to /backup/monday
   lokits compact backup --data-dir lokits-data --store s3://logs --to s3://backup/monday
   lokits compact backup --store /backup/monday --to restored/chunks`,
-  },
   args,
-  run: ({ rawArgs }) => runInterruptible((signal) => backup(rawArgs, signal)),
+  run: backup,
 });
 
-async function backup(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
-  const flags = parseSubcommandFlags(rawArgs, args);
+async function backup(flags: Flags, signal: AbortSignal): Promise<number> {
   const address = flags.text("to");
   if (!address) throw new UsageError("--to is required: an empty folder or bucket");
   const logger = NOOP_LOGGER;

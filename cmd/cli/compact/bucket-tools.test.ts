@@ -245,7 +245,7 @@ test("compact subcommands reject invalid arguments with exit code 2, and each ha
     [["verfy", "--store", "."], /unknown subcommand "verfy", want one of inspect, verify, /],
     [
       ["verify", "--store", ".", "extra", "words"],
-      /^lokits compact verify: unexpected argument "extra"/,
+      /^lokits compact verify: unexpected extra, try --help/,
     ],
     [["constructor"], /unknown subcommand "constructor"/],
     [["verify"], /--store or --config.file is required/],

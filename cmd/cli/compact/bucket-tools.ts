@@ -4,7 +4,7 @@
  * text or JSON, and stopping cleanly on Ctrl-C.
  */
 
-import type { ArgsDef } from "citty";
+import type { ArgsDef, CommandDef } from "citty";
 import { type Logger, NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import type { Finding } from "../../../core/storage/repair/finding.ts";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
@@ -13,9 +13,10 @@ import { INTERRUPTED, onStop } from "../../platform/stop-signals.ts";
 import { isInsideBucket } from "../../stores/nested-buckets.ts";
 import { openBucket, openNamedBuckets, resolveStores } from "../../stores/open-buckets.ts";
 import type { ServerFlags } from "../../stores/store-config.ts";
-import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
+import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { print, REPORT_OUTPUT_ARG } from "../../terminal/output.ts";
 import { Progress } from "../../terminal/progress.ts";
+import { defineFlagCommand, type FlagCommand } from "../define-command.ts";
 
 export const DATA_DIR_ARGS: ArgsDef = {
   "data-dir": {
@@ -57,15 +58,15 @@ export function readLocation(flags: Flags): ServerFlags & { readonly store: stri
   };
 }
 
-/**
- * Parses a subcommand's flags. Positional arguments are rejected, because they may be a mistyped
- * flag or subcommand.
- */
-export function parseSubcommandFlags(rawArgs: readonly string[], args: ArgsDef): Flags {
-  const flags = parseFlags(rawArgs, args);
-  const [word] = flags.positionals;
-  if (word !== undefined) throw new UsageError(`unexpected argument "${word}"`);
-  return flags;
+/** Defines a subcommand that Ctrl-C stops through its signal. */
+export function defineBucketTool({
+  run,
+  ...command
+}: FlagCommand<(flags: Flags, signal: AbortSignal) => Promise<number>>): CommandDef {
+  return defineFlagCommand({
+    ...command,
+    run: (flags) => runInterruptible((signal) => run(flags, signal)),
+  });
 }
 
 export interface Reporter {

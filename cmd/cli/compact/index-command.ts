@@ -3,18 +3,18 @@
  * that lack it, such as those written by Loki. This file has the command's flags and output;
  * index-bucket.ts does the work.
  */
-import { type ArgsDef, defineCommand } from "citty";
+
+import type { ArgsDef } from "citty";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { INTERRUPTED } from "../../platform/stop-signals.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import {
   BUCKET_ARGS,
   createReporter,
+  defineBucketTool,
   forEachBucket,
   formatByteCount,
-  parseSubcommandFlags,
   QUIET_ARGS,
-  runInterruptible,
 } from "./bucket-tools.ts";
 import { type IndexBucketReport, indexBucket } from "./index-bucket.ts";
 
@@ -27,10 +27,8 @@ const args: ArgsDef = {
   ...QUIET_ARGS,
 };
 
-export const command = defineCommand({
-  meta: {
-    name: "compact index",
-    description: `Build index segments, which let queries skip text, for chunks that have none, such as Loki's
+export const command = defineBucketTool({
+  description: `Build index segments, which let queries skip text, for chunks that have none, such as Loki's
 
 Each of these chunks is read once. Damaged segments are rebuilt.
 An interrupted run resumes when it is started again; servers may be running meanwhile.
@@ -38,13 +36,11 @@ An interrupted run resumes when it is started again; servers may be running mean
 Examples:
   lokits compact index --store s3://logs --dry-run
   lokits compact index --config.file /etc/loki/config.yaml`,
-  },
   args,
-  run: ({ rawArgs }) => runInterruptible((signal) => run(rawArgs, signal)),
+  run,
 });
 
-async function run(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
-  const flags = parseSubcommandFlags(rawArgs, args);
+async function run(flags: Flags, signal: AbortSignal): Promise<number> {
   return await forEachBucket(flags, (bucket) => indexAndReport(bucket, flags, signal));
 }
 

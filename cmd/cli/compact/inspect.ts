@@ -2,15 +2,17 @@
  * `lokits compact inspect`: prints the structure and contents of chunks and index files, read from
  * a bucket or from local files.
  */
+
 import { readFile } from "node:fs/promises";
-import { type ArgsDef, defineCommand } from "citty";
+import type { ArgsDef } from "citty";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { candidateNames } from "../../../core/storage/repair/chunk-name.ts";
 import { inspectChunk } from "../../../core/storage/repair/inspect-chunk.ts";
 import { inspectIndex } from "../../../core/storage/repair/inspect-index.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
+import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { Output, print } from "../../terminal/output.ts";
+import { defineFlagCommand } from "../define-command.ts";
 import { BUCKET_ARGS, openBucketFromFlags, readLocation } from "./bucket-tools.ts";
 import {
   chunkToJson,
@@ -33,22 +35,18 @@ const args: ArgsDef = {
   series: { type: "boolean", description: "List the series of index files too" },
 };
 
-export const command = defineCommand({
-  meta: {
-    name: "compact inspect",
-    description: `Show chunks and index files: blocks, sizes, encodings, times, labels, checksums
+export const command = defineFlagCommand({
+  description: `Show chunks and index files: blocks, sizes, encodings, times, labels, checksums
 
 Examples:
   lokits compact inspect --store file:///srv/loki index/index_19658/fake/1795418191-compactor-….tsdb.gz
   lokits compact inspect --store s3://logs fake/c3a8d9abf646ef12/18bcfe56800:18bcfe56be8:bfe03d54 --lines
   lokits compact inspect /tmp/copied.tsdb.gz --series`,
-  },
   args,
-  run: ({ rawArgs }) => inspect(rawArgs),
+  run: inspect,
 });
 
-async function inspect(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseFlags(rawArgs, args);
+async function inspect(flags: Flags): Promise<number> {
   const keys = [...flags.list("key"), ...flags.positionals];
   if (keys.length === 0) throw new UsageError("a key or a file is required");
   const read = await createReader(flags);

@@ -1,6 +1,6 @@
 /** `lokits compact migrate`: copies a bucket, optionally changing encoding, schema or tenant. */
 
-import { type ArgsDef, defineCommand } from "citty";
+import type { ArgsDef } from "citty";
 import { UTC } from "../../../core/lib/go/zone.ts";
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
 import type { Schema, SchemaVersion } from "../../../core/model/schema.ts";
@@ -23,12 +23,11 @@ import {
   assertTenantsExist,
   BUCKET_ARGS,
   createReporter,
+  defineBucketTool,
   formatByteCount,
-  parseSubcommandFlags,
   QUIET_ARGS,
   RESUME_ARGS,
   readLocation,
-  runInterruptible,
 } from "./bucket-tools.ts";
 import { NOT_ALL_LINES, openCopySource } from "./copy-source.ts";
 import { migrateIndexes } from "./migrate-index.ts";
@@ -82,10 +81,8 @@ const args: ArgsDef = {
   ...QUIET_ARGS,
 };
 
-export const command = defineCommand({
-  meta: {
-    name: "compact migrate",
-    description: `Copy a bucket, optionally changing encoding, schema, tenants or time range
+export const command = defineBucketTool({
+  description: `Copy a bucket, optionally changing encoding, schema, tenants or time range
 
 Servers may keep running. The copy has the rules, and every line that was flushed
 before the start. If the server's data directory is on this machine, it has the
@@ -102,13 +99,11 @@ Examples:
   lokits compact migrate --data-dir lokits-data --to s3://logs?region=eu-central-1
   lokits compact migrate --store s3://old --to s3://new --schema v13 --chunk-encoding zstd --resume m.json
   lokits compact migrate --store s3://logs --to file:///copy --tenant team-a=team-b --from 2023-10-01 --to 2023-11-01`,
-  },
   args,
-  run: ({ rawArgs }) => runInterruptible((signal) => migrate(rawArgs, signal)),
+  run: migrate,
 });
 
-async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
-  const flags = parseSubcommandFlags(rawArgs, args);
+async function migrate(flags: Flags, signal: AbortSignal): Promise<number> {
   if (flags.text("index") !== undefined) return await migrateIndexes(flags, signal);
   if (flags.isEnabled("dry-run"))
     throw new UsageError("--dry-run requires --index: a copy has no dry run");

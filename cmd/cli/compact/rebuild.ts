@@ -4,7 +4,7 @@
  * lines of processed delete requests are rewritten without those lines before they are indexed.
  */
 
-import { type ArgsDef, defineCommand } from "citty";
+import type { ArgsDef } from "citty";
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import { Corrupt } from "../../../core/model/errors.ts";
@@ -20,12 +20,11 @@ import type { Flags } from "../../terminal/flags.ts";
 import {
   BUCKET_ARGS,
   createReporter,
+  defineBucketTool,
   forEachBucket,
-  parseSubcommandFlags,
   QUIET_ARGS,
   RESUME_ARGS,
   readLocation,
-  runInterruptible,
 } from "./bucket-tools.ts";
 import { areMarksReadable, readMarkedChunks } from "./marked-chunks.ts";
 import { ResumeFile } from "./resume-file.ts";
@@ -64,10 +63,8 @@ const args: ArgsDef = {
   ...QUIET_ARGS,
 };
 
-export const command = defineCommand({
-  meta: {
-    name: "compact rebuild",
-    description: `Rebuild a bucket's index from its chunks, one file for each tenant and table
+export const command = defineBucketTool({
+  description: `Rebuild a bucket's index from its chunks, one file for each tenant and table
 
 Existing tables gain their unindexed chunks, except marked ones whose lines are all expired, deleted
 or in an indexed chunk. Tables without an index gain those too, unless --without-marked
@@ -76,13 +73,11 @@ is given. Lines of processed delete requests are left out. Unreadable chunks are
 Examples:
   lokits compact rebuild --store file:///srv/loki
   lokits compact rebuild --config.file /etc/loki/config.yaml --replace --resume rebuild.json`,
-  },
   args,
-  run: ({ rawArgs }) => runInterruptible((signal) => rebuild(rawArgs, signal)),
+  run: rebuild,
 });
 
-async function rebuild(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
-  const flags = parseSubcommandFlags(rawArgs, args);
+async function rebuild(flags: Flags, signal: AbortSignal): Promise<number> {
   let chunks = 0;
   const tenants = flags.list("tenant");
   const unread: UnreadTable[] = [];

@@ -2,7 +2,8 @@
  * `lokits compact stats`: reads a bucket's index and prints its line, byte, chunk and stream counts
  * and its label cardinality.
  */
-import { type ArgsDef, defineCommand } from "citty";
+
+import type { ArgsDef } from "citty";
 import {
   type BucketStats,
   bucketStats,
@@ -14,13 +15,8 @@ import type { Flags } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { formatTextTable } from "../../terminal/text-table.ts";
-import {
-  BUCKET_ARGS,
-  forEachBucket,
-  formatByteCount,
-  parseSubcommandFlags,
-  QUIET_ARGS,
-} from "./bucket-tools.ts";
+import { defineFlagCommand } from "../define-command.ts";
+import { BUCKET_ARGS, forEachBucket, formatByteCount, QUIET_ARGS } from "./bucket-tools.ts";
 import { formatMillis } from "./inspect-format.ts";
 
 const DEFAULT_TOP = 20;
@@ -36,21 +32,17 @@ const args: ArgsDef = {
   ...QUIET_ARGS,
 };
 
-export const command = defineCommand({
-  meta: {
-    name: "compact stats",
-    description: `Count lines, bytes, chunks, streams and label values of a bucket by tenant and day, from its index
+export const command = defineFlagCommand({
+  description: `Count lines, bytes, chunks, streams and label values of a bucket by tenant and day, from its index
 
 Examples:
   lokits compact stats --store file:///srv/loki
   lokits compact stats --store s3://logs --tenant team-a --top 50 --output jsonl`,
-  },
   args,
-  run: ({ rawArgs }) => stats(rawArgs),
+  run: stats,
 });
 
-async function stats(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseSubcommandFlags(rawArgs, args);
+async function stats(flags: Flags): Promise<number> {
   return await forEachBucket(flags, (bucket) => printBucketStats(bucket, flags), {
     tenants: flags.list("tenant"),
   });

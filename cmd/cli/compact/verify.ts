@@ -3,7 +3,7 @@
  * objects. An orphan is a chunk that no index file lists.
  */
 
-import { type ArgsDef, defineCommand } from "citty";
+import type { ArgsDef } from "citty";
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
 import { SKIP_PROBABLY_REPLACED } from "../../../core/storage/compactor/evidence.ts";
 import type { Finding } from "../../../core/storage/repair/finding.ts";
@@ -18,13 +18,12 @@ import { parseDuration } from "../../terminal/time-flags.ts";
 import {
   BUCKET_ARGS,
   createReporter,
+  defineBucketTool,
   forEachBucket,
   formatByteCount,
-  parseSubcommandFlags,
   QUIET_ARGS,
   RESUME_ARGS,
   readLocation,
-  runInterruptible,
 } from "./bucket-tools.ts";
 import { readMarkedChunks } from "./marked-chunks.ts";
 import { ResumeFile } from "./resume-file.ts";
@@ -53,22 +52,18 @@ const args: ArgsDef = {
   ...QUIET_ARGS,
 };
 
-export const command = defineCommand({
-  meta: {
-    name: "compact verify",
-    description: `Read a bucket and list what is missing, truncated, damaged or orphaned; exit code 1 when anything is
+export const command = defineBucketTool({
+  description: `Read a bucket and list what is missing, truncated, damaged or orphaned; exit code 1 when anything is
 
 Examples:
   lokits compact verify --store file:///srv/loki
   lokits compact verify --store s3://logs --sample 1%
   lokits compact verify --store s3://logs --resume verify.json --output jsonl`,
-  },
   args,
-  run: ({ rawArgs }) => runInterruptible((signal) => verify(rawArgs, signal)),
+  run: verify,
 });
 
-async function verify(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
-  const flags = parseSubcommandFlags(rawArgs, args);
+async function verify(flags: Flags, signal: AbortSignal): Promise<number> {
   const share = parseSampleRate(flags.text("sample"));
   const graceNs = parseDuration("grace", flags.text("grace") ?? DEFAULT_GRACE);
   return await forEachBucket(flags, (bucket, all) =>

@@ -1,16 +1,16 @@
 /** `lokits compare`: sends the queries of dashboards, rules and query logs to two servers. */
 
-import { defineCommand } from "citty";
 import { nsToMs } from "../../../core/model/time.ts";
 import { Client } from "../../client/client.ts";
 import { CLIENT_ARGS, GLOBAL_ARGS, parseClientOptions } from "../../client/client-flags.ts";
 import { ExitError } from "../../platform/exit-error.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { type FlagDefinitions, type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
+import { type FlagDefinitions, type Flags, UsageError } from "../../terminal/flags.ts";
 import { closedPipe, print, REPORT_OUTPUT_ARG } from "../../terminal/output.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { warn } from "../../terminal/stderr-log.ts";
 import { defaultToLastHour, parseTimeRangeFlags } from "../../terminal/time-flags.ts";
+import { defineFlagCommand } from "../define-command.ts";
 import { FLUSHED_AFTER_MS, findCommonRange, listProbes, SEARCHED_MS } from "./common-range.ts";
 import type { ComparedQuery } from "./compared-query.ts";
 import { ComparisonRun, type Outcome } from "./comparison-run.ts";
@@ -89,10 +89,8 @@ const args: FlagDefinitions = {
   ...CLIENT_ARGS,
 };
 
-export const command = defineCommand({
-  meta: {
-    name: "compare",
-    description: `Check that two servers give the same query results
+export const command = defineFlagCommand({
+  description: `Check that two servers give the same query results
 
 It exits with 1 if a result differs in an undocumented way, and with 3 if a
 request failed or no query found lines.
@@ -102,18 +100,16 @@ Examples:
   lokits compare --reference http://loki:3100 dashboards/ rules/
   lokits compare --reference http://loki:3100 shop.json --var app=orders
   lokits compare --reference http://loki:3100 loki.log --since 6h -o jsonl`,
-  },
   args,
-  run: ({ rawArgs }) =>
-    compare(rawArgs).catch((error) => {
+  run: (flags) =>
+    compare(flags).catch((error) => {
       throw error instanceof UsageError ? error : new ExitError(error, EXIT_UNDECIDED);
     }),
 });
 
 const EXIT_UNDECIDED = 3;
 
-async function compare(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseFlags(rawArgs, args);
+async function compare(flags: Flags): Promise<number> {
   if (flags.positionals.length === 0 && flags.text("grafana") === undefined)
     throw new UsageError("--grafana, dashboards, rule files or a query log are required");
   const maxQueries = flags.integer("max-queries", 1) ?? Number.POSITIVE_INFINITY;

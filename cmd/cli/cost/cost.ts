@@ -1,13 +1,14 @@
 /** `lokits cost`: prints what takes the most storage and query time, and how to drop it. */
 
-import { type ArgsDef, defineCommand } from "citty";
+import type { ArgsDef } from "citty";
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
 import type { CostReport, QueryCost } from "../../../core/ports/analysis.ts";
 import { ResponseError } from "../../client/client.ts";
 import { CLIENT_ARGS, GLOBAL_ARGS } from "../../client/client-flags.ts";
 import { getListField } from "../../client/response.ts";
+import type { Flags } from "../../terminal/flags.ts";
 import { print, REPORT_OUTPUT_ARG } from "../../terminal/output.ts";
-import { openApi, parseApiFlags } from "../logcli/loki-api.ts";
+import { defineApiCommand, openApi } from "../logcli/loki-api.ts";
 import { readsBucket, STORE_ARGS, STRICT_ARG, TIME_RANGE_ARGS } from "../query/query-flags.ts";
 import { renderJsonLines, renderText } from "./render.ts";
 
@@ -27,21 +28,17 @@ const args: ArgsDef = {
   quiet: GLOBAL_ARGS["quiet"]!,
 };
 
-export const command = defineCommand({
-  meta: {
-    name: "cost",
-    description: `Show the patterns, streams and queries that cost most
+export const command = defineApiCommand({
+  description: `Show the patterns, streams and queries that cost most
 
 Examples:
   lokits cost --since 24h
   lokits cost '{namespace="shop"}' --stages`,
-  },
   args,
-  run: ({ rawArgs }) => cost(rawArgs),
+  run: cost,
 });
 
-async function cost(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseApiFlags(rawArgs, args);
+async function cost(flags: Flags): Promise<number> {
   const isJson = flags.text("output") === "jsonl";
   const api = await openApi(flags);
   const get = (route: string, params = new URLSearchParams()) =>

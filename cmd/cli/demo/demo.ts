@@ -2,13 +2,15 @@
  * `lokits demo`: writes an hour of sample logs to a local bucket and prints example queries for
  * them.
  */
+
 import { readdir } from "node:fs/promises";
-import { type ArgsDef, defineCommand } from "citty";
+import type { ArgsDef } from "citty";
 import { nsToMs } from "../../../core/model/time.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { StoreSink } from "../../stores/import/sinks.ts";
-import { parseFlags, rejectExtraArgs, UsageError } from "../../terminal/flags.ts";
+import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { writeStdout } from "../../terminal/output.ts";
+import { defineFlagCommand } from "../define-command.ts";
 import { generateShopLogs } from "./shop-logs.ts";
 
 const DEFAULT_FOLDER = "lokits-demo";
@@ -27,10 +29,8 @@ const args: ArgsDef = {
   },
 };
 
-export const command = defineCommand({
-  meta: {
-    name: "demo",
-    description: `Generate an hour of sample logs and print queries to try
+export const command = defineFlagCommand({
+  description: `Generate an hour of sample logs and print queries to try
 
 The directory is a bucket in Loki's format; no server is needed. Remove it when you are done.
 
@@ -38,14 +38,11 @@ Examples:
   lokits demo --serve
   lokits demo
   lokits demo /tmp/shop`,
-  },
   args,
-  run: ({ rawArgs }) => demo(rawArgs),
+  run: demo,
 });
 
-async function demo(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseFlags(rawArgs, args);
-  rejectExtraArgs(flags, args);
+async function demo(flags: Flags): Promise<number> {
   const { positionals } = flags;
   if (flags.isEnabled("serve")) {
     if (positionals.length > 0)

@@ -1,7 +1,8 @@
 /**
  * `lokits delete create|list|cancel`: manages log deletion requests through a server's delete API.
  */
-import { type ArgsDef, type CommandDef, defineCommand } from "citty";
+
+import type { ArgsDef } from "citty";
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { printSeconds } from "../../../core/model/time.ts";
 import { Client, withParams } from "../../client/client.ts";
@@ -11,7 +12,7 @@ import { type Flags, rejectFlags, UsageError } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
 import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
 import { STORE_ARGS } from "../query/query-flags.ts";
-import { API_ARGS, parseApiFlags } from "./loki-api.ts";
+import { API_ARGS, defineApiCommand } from "./loki-api.ts";
 
 const args: ArgsDef = {
   action: {
@@ -34,24 +35,20 @@ const args: ArgsDef = {
   force: { type: "boolean", description: "With cancel: even if it is partly processed" },
 };
 
-export const command: CommandDef = defineCommand({
-  meta: {
-    name: "delete",
-    description: `Create, list or cancel delete requests on a server
+export const command = defineApiCommand({
+  description: `Create, list or cancel delete requests on a server
 
 Examples:
   lokits delete create '{app="shop"} |= "card number"' --from 2026-11-01T00:00:00Z --to 2026-11-02T00:00:00Z
   lokits delete list
   lokits delete cancel --request-id 79eefd34`,
-  },
   args,
-  run: ({ rawArgs }) => run(rawArgs),
+  run,
 });
 
 const PATH = "/loki/api/v1/delete";
 
-async function run(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseApiFlags(rawArgs, args);
+async function run(flags: Flags): Promise<number> {
   rejectFlags(flags, Object.keys(STORE_ARGS), "here: lokits delete needs a server");
   const [action, query] = flags.positionals;
   if (action !== "cancel") rejectFlags(flags, ["request-id", "force"], "without cancel");

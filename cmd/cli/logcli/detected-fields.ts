@@ -2,13 +2,14 @@
  * `lokits detected-fields QUERY [FIELD]`: lists the fields found in a sample of matching lines, or
  * the values of one field.
  */
-import { type ArgsDef, defineCommand } from "citty";
+
+import type { ArgsDef } from "citty";
 import { getListField } from "../../client/response.ts";
-import { UsageError } from "../../terminal/flags.ts";
+import type { Flags } from "../../terminal/flags.ts";
 import { print, wantsColour } from "../../terminal/output.ts";
 import { warn } from "../../terminal/stderr-log.ts";
 import { parseDuration } from "../../terminal/time-flags.ts";
-import { API_ARGS, openApi, parseApiFlags } from "./loki-api.ts";
+import { API_ARGS, defineApiCommand, openApi } from "./loki-api.ts";
 
 const args: ArgsDef = {
   query: { type: "positional", description: "Log query", required: true },
@@ -34,18 +35,15 @@ const args: ArgsDef = {
   },
 };
 
-export const command = defineCommand({
-  meta: {
-    name: "detected-fields",
-    description: `List the fields of sampled lines, with type and cardinality
+export const command = defineApiCommand({
+  description: `List the fields of sampled lines, with type and cardinality
 
 Examples:
   lokits detected-fields '{app="shop"}'
   lokits detected-fields '{app="shop"}' status --since 24h
   lokits detected-fields '{app="shop"}' --store file:///srv/loki`,
-  },
   args,
-  run: ({ rawArgs }) => detectedFields(rawArgs),
+  run: detectedFields,
 });
 
 interface Field {
@@ -54,10 +52,8 @@ interface Field {
   readonly cardinality: number;
 }
 
-async function detectedFields(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseApiFlags(rawArgs, args);
-  const [query, field] = flags.positionals;
-  if (query === undefined) throw new UsageError("a query is required");
+async function detectedFields(flags: Flags): Promise<number> {
+  const [query = "", field] = flags.positionals;
   const api = await openApi(flags);
   const params = api.timeRangeParams();
   params.set("query", query);

@@ -1,8 +1,10 @@
 /** `lokits labels [NAME]`: lists all label names, or the values of the given label. */
-import { type ArgsDef, defineCommand } from "citty";
+
+import type { ArgsDef } from "citty";
 import { getListField } from "../../client/response.ts";
+import type { Flags } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
-import { API_ARGS, openApi, parseApiFlags } from "./loki-api.ts";
+import { API_ARGS, defineApiCommand, openApi } from "./loki-api.ts";
 
 const args: ArgsDef = {
   label: { type: "positional", description: "Print the values of this label", required: false },
@@ -14,23 +16,19 @@ const args: ArgsDef = {
   ...API_ARGS,
 };
 
-export const command = defineCommand({
-  meta: {
-    name: "labels",
-    description: `List label names, or the values of one label
+export const command = defineApiCommand({
+  description: `List label names, or the values of one label
 
 Examples:
   lokits labels
   lokits labels app --since 24h
   lokits labels pod '{app="shop"}'
   lokits labels app --store file:///srv/loki`,
-  },
   args,
-  run: ({ rawArgs }) => labels(rawArgs),
+  run: labels,
 });
 
-async function labels(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseApiFlags(rawArgs, args);
+async function labels(flags: Flags): Promise<number> {
   const [label, selector] = flags.positionals;
   const api = await openApi(flags);
   const path =

@@ -3,14 +3,15 @@
  * bucket served by the same routes in this process.
  */
 
-import type { ArgsDef } from "citty";
+import type { ArgsDef, CommandDef } from "citty";
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { CLIENT_ARGS, GLOBAL_ARGS } from "../../client/client-flags.ts";
 import { buildWindowParams, openRemoteSource } from "../../query/remote-source.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
-import { type Flags, parseFlags, rejectExtraArgs, UsageError } from "../../terminal/flags.ts";
+import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { reportOmissions } from "../../terminal/omissions.ts";
 import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
+import { defineFlagCommand, type FlagCommand } from "../define-command.ts";
 import { reportIncomplete } from "../query/exit-code.ts";
 import {
   OUTPUT_ARG,
@@ -43,10 +44,12 @@ export const API_ARGS: ArgsDef = {
   ...GLOBAL_ARGS,
 };
 
-export function parseApiFlags(rawArgs: readonly string[], args: ArgsDef): Flags {
-  const flags = parseFlags(rawArgs, args);
-  rejectExtraArgs(flags, args);
-  return { ...flags, positionals: flags.positionals.map(expandAngleSelectors) };
+/** Defines a command whose arguments may have selectors in angle brackets. */
+export function defineApiCommand({ run, ...command }: FlagCommand): CommandDef {
+  return defineFlagCommand({
+    ...command,
+    run: (flags) => run({ ...flags, positionals: flags.positionals.map(expandAngleSelectors) }),
+  });
 }
 
 /**

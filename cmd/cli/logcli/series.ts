@@ -1,11 +1,12 @@
 /** `lokits series MATCHER`: lists matching streams, or analyzes their label cardinality. */
-import { type ArgsDef, defineCommand } from "citty";
+
+import type { ArgsDef } from "citty";
 import { createLabels, printLabels } from "../../../core/lib/labels/labels.ts";
 import { getListField } from "../../client/response.ts";
-import { UsageError } from "../../terminal/flags.ts";
+import type { Flags } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
 import { formatTextTable } from "../../terminal/text-table.ts";
-import { API_ARGS, openApi, parseApiFlags } from "./loki-api.ts";
+import { API_ARGS, defineApiCommand, openApi } from "./loki-api.ts";
 
 const args: ArgsDef = {
   matcher: { type: "positional", description: "Selector, such as '{app=\"x\"}'", required: true },
@@ -16,26 +17,21 @@ const args: ArgsDef = {
   },
 };
 
-export const command = defineCommand({
-  meta: {
-    name: "series",
-    description: `List the streams that match a selector
+export const command = defineApiCommand({
+  description: `List the streams that match a selector
 
 Examples:
   lokits series '{namespace="shop"}' --since 24h
   lokits series '{}' --analyze-labels
   lokits series '{}' --analyze-labels --store file:///srv/loki`,
-  },
   args,
-  run: ({ rawArgs }) => series(rawArgs),
+  run: series,
 });
 
 type LabelSet = Readonly<Record<string, string>>;
 
-async function series(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseApiFlags(rawArgs, args);
-  const [matcher] = flags.positionals;
-  if (matcher === undefined) throw new UsageError("a matcher is required");
+async function series(flags: Flags): Promise<number> {
+  const [matcher = ""] = flags.positionals;
   const api = await openApi(flags);
   const params = api.timeRangeParams();
   params.set("match", matcher);

@@ -1,34 +1,30 @@
 /** `lokits stats QUERY`: prints index statistics for a selector. */
-import { type ArgsDef, defineCommand } from "citty";
+
+import type { ArgsDef } from "citty";
 import { printByteSize } from "../../../core/lib/go/byte-size.ts";
 import { getListField, getNumberField } from "../../client/response.ts";
-import { UsageError } from "../../terminal/flags.ts";
+import type { Flags } from "../../terminal/flags.ts";
 import { print, wantsColour } from "../../terminal/output.ts";
 import { readsBucket } from "../query/query-flags.ts";
-import { API_ARGS, type LokiApi, openApi, parseApiFlags } from "./loki-api.ts";
+import { API_ARGS, defineApiCommand, type LokiApi, openApi } from "./loki-api.ts";
 
 const args: ArgsDef = {
   query: { type: "positional", description: "Selector", required: true },
   ...API_ARGS,
 };
 
-export const command = defineCommand({
-  meta: {
-    name: "stats",
-    description: `Show index statistics: bytes, chunks, streams and entries
+export const command = defineApiCommand({
+  description: `Show index statistics: bytes, chunks, streams and entries
 
 Examples:
   lokits stats '{namespace="shop"}' --since 24h
   lokits stats '{app=~".+"}' --store file:///srv/loki`,
-  },
   args,
-  run: ({ rawArgs }) => stats(rawArgs),
+  run: stats,
 });
 
-async function stats(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseApiFlags(rawArgs, args);
-  const [query] = flags.positionals;
-  if (query === undefined) throw new UsageError("a query is required");
+async function stats(flags: Flags): Promise<number> {
+  const [query = ""] = flags.positionals;
   const api = await openApi(flags);
   const params = api.timeRangeParams();
   params.set("query", query);

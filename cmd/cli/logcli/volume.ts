@@ -2,15 +2,16 @@
  * `lokits volume` and `lokits volume_range`: print the log volume in bytes per series or label,
  * largest first, as a total or over time.
  */
-import { type ArgsDef, defineCommand } from "citty";
+
+import type { ArgsDef } from "citty";
 import { parseQueryResult } from "../../client/query-result.ts";
-import { UsageError } from "../../terminal/flags.ts";
+import type { Flags } from "../../terminal/flags.ts";
 import { formatMetricJson, formatMetricJsonLines } from "../../terminal/metric-format.ts";
 import { formatMetricTable, tableWidth } from "../../terminal/metric-table.ts";
 import { isStdoutTerminal, print, writeStdout } from "../../terminal/output.ts";
 import { parseDuration } from "../../terminal/time-flags.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
-import { API_ARGS, openApi, parseApiFlags } from "./loki-api.ts";
+import { API_ARGS, defineApiCommand, openApi } from "./loki-api.ts";
 
 /** The API has no value for "all". A server fails the request beyond `volume_max_series`. */
 const ALL_SERIES = 2 ** 31 - 1;
@@ -41,39 +42,27 @@ const rangeArgs: ArgsDef = {
   },
 };
 
-export const command = defineCommand({
-  meta: {
-    name: "volume",
-    description: `Show the series with the most bytes, from the index
+export const command = defineApiCommand({
+  description: `Show the series with the most bytes, from the index
 
 Examples:
   lokits volume '{namespace="shop"}' --since 24h
   lokits volume '{app=~".+"}' --targetLabels app --store file:///srv/loki`,
-  },
   args,
-  run: ({ rawArgs }) => volume(rawArgs, args, { isRangeQuery: false }),
+  run: (flags) => volume(flags, { isRangeQuery: false }),
 });
 
-export const rangeCommand = defineCommand({
-  meta: {
-    name: "volume_range",
-    description: `Show the series with the most bytes, over time
+export const rangeCommand = defineApiCommand({
+  description: `Show the series with the most bytes, over time
 
 Examples:
   lokits volume_range '{namespace="shop"}' --since 24h --step 1h`,
-  },
   args: rangeArgs,
-  run: ({ rawArgs }) => volume(rawArgs, rangeArgs, { isRangeQuery: true }),
+  run: (flags) => volume(flags, { isRangeQuery: true }),
 });
 
-async function volume(
-  rawArgs: readonly string[],
-  args: ArgsDef,
-  { isRangeQuery }: { isRangeQuery: boolean },
-): Promise<number> {
-  const flags = parseApiFlags(rawArgs, args);
-  const [query] = flags.positionals;
-  if (query === undefined) throw new UsageError("a query is required");
+async function volume(flags: Flags, { isRangeQuery }: { isRangeQuery: boolean }): Promise<number> {
+  const [query = ""] = flags.positionals;
   const api = await openApi(flags);
   const params = api.timeRangeParams();
   params.set("query", query);

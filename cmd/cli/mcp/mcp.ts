@@ -2,10 +2,12 @@
  * `lokits mcp`: runs a Model Context Protocol (MCP) server on stdio, which gives AI assistants
  * read-only access to logs.
  */
-import { type ArgsDef, defineCommand } from "citty";
+
+import type { ArgsDef } from "citty";
 import { CLIENT_ARGS, GLOBAL_ARGS } from "../../client/client-flags.ts";
-import { parseFlags, UsageError } from "../../terminal/flags.ts";
+import { UsageError } from "../../terminal/flags.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
+import { defineFlagCommand } from "../define-command.ts";
 import {
   ENCODING_ARG,
   parseRemoteLocation,
@@ -31,19 +33,15 @@ const args: ArgsDef = {
   timezone: GLOBAL_ARGS["timezone"]!,
 };
 
-export const command = defineCommand({
-  meta: {
-    name: "mcp",
-    description: `Let an AI assistant read logs (MCP on stdio)
+export const command = defineFlagCommand({
+  description: `Let an AI assistant read logs (MCP on stdio)
 
 Examples:
   lokits mcp build.log logs/
   lokits mcp --store file:///srv/loki
   lokits mcp --addr http://loki:3100 --org-id shop`,
-  },
   args,
-  run: async ({ rawArgs }) => {
-    const flags = parseFlags(rawArgs, args);
+  run: async (flags) => {
     const hasFiles = flags.positionals.length > 0;
     const sourceCount = [
       hasFiles,
@@ -66,5 +64,6 @@ Examples:
     // The MCP SDK is imported lazily, because --help loads every command module. The server runs
     // until stdin is closed.
     (await import("./tools.ts")).serveTools(source, resolveTimezone(flags));
+    return 0;
   },
 });

@@ -7,7 +7,6 @@
  */
 
 import { existsSync, fstatSync } from "node:fs";
-import { defineCommand } from "citty";
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
 import { prettyExpr } from "../../../core/logql/syntax/pretty.ts";
@@ -25,11 +24,12 @@ import { openRemoteSource } from "../../query/remote-source.ts";
 import type { UserQuery } from "../../query/user-query.ts";
 import { isMetric, tryParseQuery } from "../../query/user-query.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
-import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
+import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { reportOmissions } from "../../terminal/omissions.ts";
 import { closedPipe, print } from "../../terminal/output.ts";
 import { logToStderr, warn } from "../../terminal/stderr-log.ts";
 import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
+import { defineFlagCommand } from "../define-command.ts";
 import { toAllStreamsQuery } from "./all-streams.ts";
 import {
   EXIT_GATE_ERROR,
@@ -55,10 +55,8 @@ import { OFTEN_ESCAPED, reportHiddenLines, SOMETIMES_ESCAPED } from "./report-hi
 import { withQuotingHint, withSyntaxHint } from "./syntax-hints.ts";
 import { checkUnusedFlags } from "./unused-flags.ts";
 
-export const command = defineCommand({
-  meta: {
-    name: "query",
-    description: `Query a server, a bucket or files
+export const command = defineFlagCommand({
+  description: `Query a server, a bucket or files
 
 Examples:
   lokits query 'connection refused' /var/log/shop/*.log
@@ -69,30 +67,24 @@ Examples:
   lokits query '{app="shop"} |= "error"' --since 2h
   lokits query '{app="shop"} | json | status >= 500' --store file:///srv/loki --output jsonl
   lokits query 'sum by (app) (rate({cluster="a"}[5m]))' --since 6h --step 5m`,
-  },
   args: QUERY_ARGS,
-  run: ({ rawArgs }) => query(rawArgs),
+  run: query,
 });
 
 /**
  * `lokits instant-query`, logcli's command for evaluating a metric query at a single point in time.
  */
-export const instantCommand = defineCommand({
-  meta: {
-    name: "instant-query",
-    description: `Evaluate a metric query at a single point in time
+export const instantCommand = defineFlagCommand({
+  description: `Evaluate a metric query at a single point in time
 
 Examples:
   lokits instant-query 'sum by (app) (rate({cluster="a"}[5m]))'`,
-  },
   args: QUERY_ARGS,
-  run: ({ rawArgs }) => query(rawArgs, { instant: true }),
+  run: (flags) => query(flags, { instant: true }),
 });
 
-async function query(rawArgs: readonly string[], { instant = false } = {}): Promise<number> {
-  const flags = parseFlags(rawArgs, QUERY_ARGS);
-  const [text, ...files] = flags.positionals;
-  if (text === undefined) throw new UsageError("a query is required");
+async function query(flags: Flags, { instant = false } = {}): Promise<number> {
+  const [text = "", ...files] = flags.positionals;
   let isSearch = false;
   try {
     const input = { text, files, instant };

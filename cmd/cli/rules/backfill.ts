@@ -3,7 +3,8 @@
  * time range is split into windows, with one query per rule and window. The samples are printed as
  * OpenMetrics, or sent to the --remote-write endpoint.
  */
-import { type ArgsDef, type CommandDef, defineCommand } from "citty";
+
+import type { ArgsDef } from "citty";
 import { backoffMs } from "../../../core/lib/concurrency/backoff.ts";
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
 import type { MatrixSeries } from "../../../core/model/result.ts";
@@ -31,14 +32,9 @@ import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { Output } from "../../terminal/output.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
+import { defineFlagCommand } from "../define-command.ts";
 import { parseRemoteLocation, STORE_ARGS, TIME_RANGE_ARGS } from "../query/query-flags.ts";
-import {
-  FILES_ARG,
-  INTERVAL_ARG,
-  parseIntervalMs,
-  parseSubcommandFlags,
-  readValidRuleFiles,
-} from "./rule-files.ts";
+import { FILES_ARG, INTERVAL_ARG, parseIntervalMs, readValidRuleFiles } from "./rule-files.ts";
 
 const args: ArgsDef = {
   files: FILES_ARG,
@@ -60,17 +56,14 @@ const args: ArgsDef = {
   timezone: GLOBAL_ARGS["timezone"]!,
 };
 
-export const command: CommandDef = defineCommand({
-  meta: {
-    name: "rules backfill",
-    description: `Evaluate recording rules on past logs, as OpenMetrics or remote write
+export const command = defineFlagCommand({
+  description: `Evaluate recording rules on past logs, as OpenMetrics or remote write
 
 Examples:
   lokits rules backfill shop.yaml --from 2026-11-01 --to 2026-11-08 > shop.om
   lokits rules backfill shop.yaml --since 1h --remote-write http://localhost:9090/api/v1/write`,
-  },
   args,
-  run: ({ rawArgs }) => run(parseSubcommandFlags(rawArgs, args)),
+  run,
 });
 
 const MAX_STEPS_PER_QUERY = 5000;

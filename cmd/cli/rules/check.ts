@@ -3,12 +3,13 @@
  * lint` also warns about rules that are valid but probably wrong.
  */
 
-import { type ArgsDef, type CommandDef, defineCommand } from "citty";
+import type { ArgsDef } from "citty";
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
 import type { RuleProblem } from "../../../core/ruler/rules/group.ts";
 import { findLokiIncompatibilities, lintRules } from "../../../core/ruler/tools/lint.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
+import { defineFlagCommand } from "../define-command.ts";
 import {
   FILES_ARG,
   type Finding,
@@ -16,7 +17,6 @@ import {
   INTERVAL_ARG,
   listErrors,
   parseIntervalMs,
-  parseSubcommandFlags,
   REPORT_ARG,
   type RuleFileWithPath,
   readRuleFiles,
@@ -32,30 +32,23 @@ const lintArgs: ArgsDef = {
   },
 };
 
-export const checkCommand: CommandDef = defineCommand({
-  meta: {
-    name: "rules check",
-    description: `Report what a ruler would reject, with file, line and column
+export const checkCommand = defineFlagCommand({
+  description: `Report what a ruler would reject, with file, line and column
 
 Examples:
   lokits rules check rules/
   lokits rules check shop.yaml --output github`,
-  },
   args: checkArgs,
-  run: ({ rawArgs }) => report(parseSubcommandFlags(rawArgs, checkArgs), listErrors),
+  run: (flags) => report(flags, listErrors),
 });
 
-export const lintCommand: CommandDef = defineCommand({
-  meta: {
-    name: "rules lint",
-    description: `Check rules, and find those that never fire, always fire or miss lines
+export const lintCommand = defineFlagCommand({
+  description: `Check rules, and find those that never fire, always fire or miss lines
 
 Examples:
   lokits rules lint rules/`,
-  },
   args: lintArgs,
-  run: ({ rawArgs }) => {
-    const flags = parseSubcommandFlags(rawArgs, lintArgs);
+  run: (flags) => {
     // `seen` is shared by all files, so that duplicate rules are found across them.
     const options = { intervalMs: parseIntervalMs(flags), seen: new Map<string, string>() };
     const lokiLevel = flags.isEnabled("loki") ? "warn" : "note";

@@ -2,12 +2,11 @@
 
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import type { ArgsDef } from "citty";
 import type { RuleProblem } from "../../../core/ruler/rules/group.ts";
 import { type RuleFile, readRuleFile } from "../../../core/ruler/rules/parse.ts";
 import { escapeForTerminal } from "../../platform/terminal-escape.ts";
 import { readTextFile } from "../../platform/text-file.ts";
-import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
+import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { formatAnnotation } from "../../terminal/github-annotation.ts";
 import { REPORT_OUTPUT_ARG } from "../../terminal/output.ts";
 import { parseDuration } from "../../terminal/time-flags.ts";
@@ -45,13 +44,6 @@ export interface RuleFileWithPath extends RuleFile {
 export interface Finding extends Omit<RuleProblem, "kind"> {
   readonly file: string;
   readonly level: "error" | "warn" | "note";
-}
-
-/** Parses the flags of a `rules` subcommand. At least one file or folder is required. */
-export function parseSubcommandFlags(rawArgs: readonly string[], args: ArgsDef): Flags {
-  const flags = parseFlags(rawArgs, args);
-  if (flags.positionals.length === 0) throw new UsageError("files or folders are required");
-  return flags;
 }
 
 export function parseIntervalMs(flags: Flags): number {

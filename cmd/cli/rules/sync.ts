@@ -4,7 +4,7 @@
  */
 
 import { parse } from "node:path";
-import { type ArgsDef, type CommandDef, defineCommand } from "citty";
+import type { ArgsDef } from "citty";
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
 import { GroupReader } from "../../../core/ruler/rules/parse.ts";
 import { printGroup } from "../../../core/ruler/rules/print.ts";
@@ -15,12 +15,8 @@ import { excerpt } from "../../client/response.ts";
 import { escapeForTerminal } from "../../platform/terminal-escape.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { print, REPORT_OUTPUT_ARG } from "../../terminal/output.ts";
-import {
-  FILES_ARG,
-  parseSubcommandFlags,
-  type RuleFileWithPath,
-  readValidRuleFiles,
-} from "./rule-files.ts";
+import { defineFlagCommand } from "../define-command.ts";
+import { FILES_ARG, type RuleFileWithPath, readValidRuleFiles } from "./rule-files.ts";
 
 const PATH = "/loki/api/v1/rules";
 
@@ -35,17 +31,13 @@ const diffArgs: ArgsDef = {
   "fail-on-diff": { type: "boolean", description: "Exit code 1 when something differs" },
 };
 
-export const diffCommand: CommandDef = defineCommand({
-  meta: {
-    name: "rules diff",
-    description: `Show what sync would change on a server
+export const diffCommand = defineFlagCommand({
+  description: `Show what sync would change on a server
 
 Examples:
   lokits rules diff rules/ --fail-on-diff`,
-  },
   args: diffArgs,
-  run: async ({ rawArgs }) => {
-    const flags = parseSubcommandFlags(rawArgs, diffArgs);
+  run: async (flags) => {
     const changes = await planChanges(flags, new Client(parseClientOptions(flags)));
     for (const change of changes) await printChange(flags, change, formatDiff(change));
     console.error(`${pluralize(changes.length, "group")} to change`);
@@ -53,18 +45,14 @@ Examples:
   },
 });
 
-export const syncCommand: CommandDef = defineCommand({
-  meta: {
-    name: "rules sync",
-    description: `Synchronise a server's rules with files: shop.yaml is the namespace shop
+export const syncCommand = defineFlagCommand({
+  description: `Synchronise a server's rules with files: shop.yaml is the namespace shop
 
 Examples:
   lokits rules sync rules/ --org-id shop
   lokits rules sync rules/ --prune`,
-  },
   args: syncArgs,
-  run: async ({ rawArgs }) => {
-    const flags = parseSubcommandFlags(rawArgs, syncArgs);
+  run: async (flags) => {
     const client = new Client(parseClientOptions(flags));
     const changes = await planChanges(flags, client);
     for (const change of changes) {

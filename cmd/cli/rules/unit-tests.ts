@@ -2,20 +2,21 @@
  * `lokits rules test`: runs the user's YAML unit tests, which evaluate rules against sample log
  * lines without a server.
  */
+
 import { dirname, isAbsolute, join } from "node:path";
-import { type ArgsDef, type CommandDef, defineCommand } from "citty";
+import type { ArgsDef } from "citty";
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
 import { runTest } from "../../../core/ruler/tools/run-test.ts";
 import { readTestFile } from "../../../core/ruler/tools/test-file.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
+import { defineFlagCommand } from "../define-command.ts";
 import {
   FILES_ARG,
   type Finding,
   formatFinding,
   listErrors,
-  parseSubcommandFlags,
   REPORT_ARG,
   readRuleFiles,
   readYamlFiles,
@@ -27,17 +28,14 @@ const args: ArgsDef = {
   output: REPORT_ARG,
 };
 
-export const command: CommandDef = defineCommand({
-  meta: {
-    name: "rules test",
-    description: `Test rules against sample lines and expected alerts
+export const command = defineFlagCommand({
+  description: `Test rules against sample lines and expected alerts
 
 Examples:
   lokits rules test shop.test.yaml
   lokits rules test rules/ --run timeout`,
-  },
   args,
-  run: ({ rawArgs }) => run(parseSubcommandFlags(rawArgs, args)),
+  run,
 });
 
 async function run(flags: Flags): Promise<number> {

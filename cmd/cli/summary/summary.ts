@@ -5,7 +5,7 @@
  */
 
 import { existsSync, fstatSync } from "node:fs";
-import { type ArgsDef, defineCommand } from "citty";
+import type { ArgsDef } from "citty";
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
 import { withoutNotes } from "../../../core/model/warnings.ts";
 import { CLIENT_ARGS, GLOBAL_ARGS } from "../../client/client-flags.ts";
@@ -27,7 +27,7 @@ import {
 import { openRemoteSource } from "../../query/remote-source.ts";
 import { buildUnlimitedQuery } from "../../query/user-query.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
-import { type Flags, parseFlags, rejectFlags, UsageError } from "../../terminal/flags.ts";
+import { type Flags, rejectFlags, UsageError } from "../../terminal/flags.ts";
 import { reportOmissions } from "../../terminal/omissions.ts";
 import { print, wantsColour } from "../../terminal/output.ts";
 import { Progress } from "../../terminal/progress.ts";
@@ -40,6 +40,7 @@ import {
   type Window,
 } from "../../terminal/time-flags.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
+import { defineFlagCommand } from "../define-command.ts";
 import { reportIncomplete } from "../query/exit-code.ts";
 import {
   ENCODING_ARG,
@@ -122,19 +123,16 @@ const args: ArgsDef = {
   quiet: { type: "boolean", alias: "q", description: "Do not show progress" },
 };
 
-export const command = defineCommand({
-  meta: {
-    name: "summary",
-    description: `Show what went wrong in a log
+export const command = defineFlagCommand({
+  description: `Show what went wrong in a log
 
 Examples:
   lokits summary build.log
   gh run view --log | lokits summary --baseline good.log
   lokits summary build.log -o markdown >> "$GITHUB_STEP_SUMMARY"
   lokits summary '{app="shop"}' --since 15m --baseline-offset 1d`,
-  },
   args,
-  run: ({ rawArgs }) => run(parseFlags(rawArgs, args)),
+  run,
 });
 
 async function run(flags: Flags): Promise<number> {
