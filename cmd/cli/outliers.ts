@@ -83,13 +83,13 @@ async function showOutliers(flags: Flags): Promise<number> {
     parseRemoteLocation(flags),
     { window: { start: baseline.start < start ? baseline.start : start, end } },
   );
-  const params = new URLSearchParams({
+  const params = {
     query,
     start: `${start}`,
     end: `${end}`,
     baseline_start: `${baseline.start}`,
     baseline_end: `${baseline.end}`,
-  });
+  };
   const { data } = (await api.get("/loki/api/v1/outliers", params)) as { data: Outliers };
   await print(
     flags.text("output") === "jsonl"

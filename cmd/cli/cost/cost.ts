@@ -41,7 +41,7 @@ Examples:
 async function cost(flags: Flags): Promise<number> {
   const isJson = flags.text("output") === "jsonl";
   const api = await openApi(flags);
-  const get = (route: string, params = new URLSearchParams()) =>
+  const get = (route: string, params: Record<string, string> = {}) =>
     api.get(`/loki/api/v1/${route}`, params).catch((cause) => {
       if (!(cause instanceof ResponseError && cause.status === 404)) throw cause;
       throw new Error("this needs a lokits server; for Loki, read its bucket with --store", {
@@ -52,10 +52,9 @@ async function cost(flags: Flags): Promise<number> {
   const queries = readsBucket(flags)
     ? []
     : getListField<QueryCost>(await get("top_queries"), "data");
-  const params = api.timeRangeParams();
-  params.set("query", flags.positionals[0] ?? ALL_STREAMS);
+  const [query = ALL_STREAMS] = flags.positionals;
   if (process.stderr.isTTY && !flags.isEnabled("quiet")) console.error("Reading the lines…");
-  const body = (await get("cost", params)) as { data: CostReport };
+  const body = (await get("cost", { query })) as { data: CostReport };
   await print(
     isJson
       ? renderJsonLines(body.data, queries)

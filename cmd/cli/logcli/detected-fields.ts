@@ -55,21 +55,20 @@ interface Field {
 async function detectedFields(flags: Flags): Promise<number> {
   const [query = "", field] = flags.positionals;
   const api = await openApi(flags);
-  const params = api.timeRangeParams();
-  params.set("query", query);
   const limit = flags.integer("limit", 1)!;
-  params.set("limit", String(limit));
-  params.set("line_limit", String(flags.integer("line-limit", 1)));
-  params.set("step", String(Number(parseDuration("step", flags.text("step")!)) / 1e9));
+  const params = {
+    query,
+    limit: String(limit),
+    line_limit: String(flags.integer("line-limit", 1)),
+    step: String(Number(parseDuration("step", flags.text("step")!)) / 1e9),
+  };
   const path =
     field === undefined
       ? "/loki/api/v1/detected_fields"
       : `/loki/api/v1/detected_field/${encodeURIComponent(field)}/values`;
   const body = await api.get(path, params);
   if (!flags.isEnabled("quiet"))
-    console.error(
-      `Sampling the newest ${params.get("line_limit")} lines. For more, add --line-limit.`,
-    );
+    console.error(`Sampling the newest ${params.line_limit} lines. For more, add --line-limit.`);
   if (getListField(body, field === undefined ? "fields" : "values").length >= limit)
     warn(`the list stops at ${limit} entries: raise --limit for more`);
   const mode = flags.text("output");

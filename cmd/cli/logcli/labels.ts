@@ -35,9 +35,7 @@ async function labels(flags: Flags): Promise<number> {
     label === undefined
       ? "/loki/api/v1/labels"
       : `/loki/api/v1/label/${encodeURIComponent(label)}/values`;
-  const params = api.timeRangeParams();
-  if (selector !== undefined) params.set("query", selector);
-  const body = await api.get(path, params);
+  const body = await api.get(path, selector === undefined ? {} : { query: selector });
   const isJson = flags.text("output") === "jsonl";
   const formatValue = (value: string) =>
     isJson ? JSON.stringify(label === undefined ? { label: value } : { label, value }) : value;

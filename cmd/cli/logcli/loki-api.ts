@@ -23,13 +23,11 @@ import {
 import { withLogcliSyntaxHint } from "../query/syntax-hints.ts";
 
 export interface LokiApi {
-  /** Returns the parsed JSON body. An error response throws with its message. */
-  get(path: string, params: URLSearchParams): Promise<unknown>;
   /**
-   * Returns the time range of the flags as `start` and `end` parameters. It defaults to the last
-   * hour on a server, and to all data in a bucket.
+   * Returns the parsed JSON body, or throws with the message of an error response. Unless `params`
+   * has a range, that of the flags is added: by default the last hour of a server, or a whole bucket.
    */
-  timeRangeParams(): URLSearchParams;
+  get(path: string, params?: Readonly<Record<string, string>>): Promise<unknown>;
   /** Prints the warnings of all responses, and returns the exit code. */
   finish(): number;
 }
@@ -66,7 +64,8 @@ export async function openApi(flags: Flags): Promise<LokiApi> {
   const warnings = new Set<string>();
   reportOmissions(flags, { hasDefaultRange: source.kind === "server" });
   const range = await buildWindowParams(source, parseTimeRangeFlags(flags, systemClock.now()));
-  const get: LokiApi["get"] = async (path, params) => {
+  const get: LokiApi["get"] = async (path, values) => {
+    const params = new URLSearchParams({ ...Object.fromEntries(range), ...values });
     try {
       const body = await source.get(path, params);
       for (const warning of (body as { warnings?: string[] }).warnings ?? []) warnings.add(warning);
@@ -78,7 +77,7 @@ export async function openApi(flags: Flags): Promise<LokiApi> {
   };
   return {
     get,
-    timeRangeParams: () => new URLSearchParams(range),
+
     finish() {
       for (const warning of warnings) console.error(`warning: ${warning}`);
       return reportIncomplete(flags, [...warnings]) ? 1 : 0;

@@ -33,9 +33,7 @@ type LabelSet = Readonly<Record<string, string>>;
 async function series(flags: Flags): Promise<number> {
   const [matcher = ""] = flags.positionals;
   const api = await openApi(flags);
-  const params = api.timeRangeParams();
-  params.set("match", matcher);
-  const body = await api.get("/loki/api/v1/series", params);
+  const body = await api.get("/loki/api/v1/series", { match: matcher });
   const sets = getListField<LabelSet>(body, "data");
   const isJson = flags.text("output") === "jsonl";
   if (flags.isEnabled("analyze-labels")) await print(analyze(sets, isJson));

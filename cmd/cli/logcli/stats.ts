@@ -26,9 +26,7 @@ Examples:
 async function stats(flags: Flags): Promise<number> {
   const [query = ""] = flags.positionals;
   const api = await openApi(flags);
-  const params = api.timeRangeParams();
-  params.set("query", query);
-  const body = await api.get("/loki/api/v1/index/stats", params);
+  const body = await api.get("/loki/api/v1/index/stats", { query });
   const bytes = getNumberField(body, "bytes");
   const chunks = getNumberField(body, "chunks");
   const streamDays = getNumberField(body, "streams");
@@ -54,7 +52,5 @@ async function stats(flags: Flags): Promise<number> {
 }
 
 async function countStreams(api: LokiApi, selector: string): Promise<number> {
-  const params = api.timeRangeParams();
-  params.set("match[]", selector);
-  return getListField(await api.get("/loki/api/v1/series", params), "data").length;
+  return getListField(await api.get("/loki/api/v1/series", { "match[]": selector }), "data").length;
 }

@@ -64,16 +64,14 @@ Examples:
 async function volume(flags: Flags, { isRangeQuery }: { isRangeQuery: boolean }): Promise<number> {
   const [query = ""] = flags.positionals;
   const api = await openApi(flags);
-  const params = api.timeRangeParams();
-  params.set("query", query);
-  params.set("limit", String(flags.integer("limit", 1) ?? ALL_SERIES));
   const targets = flags.list("targetLabels");
-  if (targets.length > 0) params.set("targetLabels", targets.join(","));
-  if (flags.isEnabled("aggregateByLabels")) params.set("aggregateBy", "labels");
-  const step = flags.text("step");
-  if (isRangeQuery) params.set("step", String(Number(parseDuration("step", step!)) / 1e9));
-  const path = `/loki/api/v1/index/${isRangeQuery ? "volume_range" : "volume"}`;
-  const body = await api.get(path, params);
+  const body = await api.get(`/loki/api/v1/index/${isRangeQuery ? "volume_range" : "volume"}`, {
+    query,
+    limit: String(flags.integer("limit", 1) ?? ALL_SERIES),
+    ...(targets.length > 0 && { targetLabels: targets.join(",") }),
+    ...(flags.isEnabled("aggregateByLabels") && { aggregateBy: "labels" }),
+    ...(isRangeQuery && { step: String(Number(parseDuration("step", flags.text("step")!)) / 1e9) }),
+  });
   const result = parseQueryResult(body);
   if (result.kind === "streams")
     throw new Error("the server returned log lines instead of volumes");
