@@ -1,8 +1,10 @@
 /** Tests `lokits hash-password` end to end, and the key handling of its prompt. */
 import assert from "node:assert/strict";
+import { PassThrough } from "node:stream";
+import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { lokits } from "../../testing/process.ts";
-import { HiddenLineEditor } from "./secret-prompt.ts";
+import { promptPassword } from "./secret-prompt.ts";
 
 const runHashPassword = (stdin: string | Uint8Array, ...args: string[]) =>
   lokits(["hash-password", ...args], { stdin });
@@ -55,18 +57,22 @@ test("invalid passwords and costs are rejected without printing the password", a
   }
 });
 
-test("HiddenLineEditor applies editing keys until the line ends", () => {
-  const typed = (...keys: string[]) => {
-    const line = new HiddenLineEditor();
-    return keys.map((key) => line.handleKeys(key)).at(-1);
+test("the prompt applies editing keys, shows nothing that is typed, and asks twice", async () => {
+  const type = async (...keys: string[]) => {
+    const [input, prompts] = [new PassThrough(), new PassThrough()];
+    const password = promptPassword(input, prompts);
+    for (const key of keys) input.write(key);
+    return await password.finally(async () =>
+      assert.match(await text(prompts.end()), /^password: \n(again: \n)?$/),
+    );
   };
-  assert.deepEqual(typed("a", "b", "\r"), { text: "ab" });
-  assert.deepEqual(typed("pasted all at once\n"), { text: "pasted all at once" });
+  assert.equal(await type("a", "b", "\r", "ab\r"), "ab");
+  assert.equal(await type("pasted all at once\npasted all at once\n"), "pasted all at once");
   // The keys are Delete (\x7f), Ctrl-U (\x15), Ctrl-C (\x03) and Ctrl-D (\x04).
-  assert.deepEqual(typed("aß\x7f\x7fc\r"), { text: "c" });
-  assert.deepEqual(typed("wrong\x15right\r"), { text: "right" });
-  assert.deepEqual(typed("\x7f\r"), { text: "" });
-  assert.equal(typed("a\x03"), "interrupted");
-  assert.equal(typed("\x04"), "interrupted");
-  assert.equal(typed("abc"), undefined);
+  assert.equal(await type("aß\x7f\x7fc\r", "c\r"), "c");
+  assert.equal(await type("wrong\x15right\r", "right\r"), "right");
+  assert.equal(await type("\x7f\r", "\r"), "");
+  assert.equal(await type("a\x03"), undefined);
+  assert.equal(await type("a\r", "\x04"), undefined);
+  await assert.rejects(type("a\r", "b\r"), /the passwords do not match/);
 });

@@ -8,7 +8,7 @@ import { INTERRUPTED } from "../../platform/stop-signals.ts";
 import { hashPassword } from "../../server/auth/passwords.ts";
 import { parseFlags, UsageError } from "../../terminal/flags.ts";
 import { writeStdout } from "../../terminal/output.ts";
-import { promptSecret } from "./secret-prompt.ts";
+import { promptPassword } from "./secret-prompt.ts";
 
 const ALGORITHMS = ["argon2id", "bcrypt"] as const;
 
@@ -59,7 +59,7 @@ async function run(rawArgs: readonly string[]): Promise<number> {
   // The 1 is the minimum that the parser accepts. hashOptions applies the default and the
   // algorithm's range.
   const options = hashOptions(flags.text("algorithm")!, flags.integer("cost", 1));
-  const password = process.stdin.isTTY ? await promptWithConfirmation() : await readStdin();
+  const password = process.stdin.isTTY ? await promptPassword() : await readStdin();
   if (password === undefined) return INTERRUPTED;
   checkPassword(password, options);
   await writeStdout(`${await hashPassword(password, options)}\n`);
@@ -82,14 +82,6 @@ function hashOptions(algorithm: string, cost: number | undefined): HashOptions {
     throw new UsageError(`--cost is ${cost}, want ${min} to ${max} with ${name}`);
   }
   return { algorithm: name, cost: cost ?? defaultCost };
-}
-
-async function promptWithConfirmation(): Promise<string | undefined> {
-  const first = await promptSecret("password: ");
-  if (first === undefined) return undefined;
-  const second = await promptSecret("again: ");
-  if (second !== undefined && second !== first) throw new Error("the passwords do not match");
-  return second;
 }
 
 /** Larger input is almost certainly the wrong file. */
