@@ -1,6 +1,6 @@
 /**
- * A common interface over `bun:sqlite` (faster) and `node:sqlite` (Node and Deno). The module is
- * loaded when a file is opened, because neither can be imported on every runtime.
+ * Gives `node:sqlite`, which every runtime has, the interface of Bun's `Database` that Drizzle
+ * expects. The module is loaded when a file is opened, because most commands open none.
  */
 import type { DatabaseSync, SQLInputValue, StatementSync } from "node:sqlite";
 import { SQLiteBunSession } from "drizzle-orm/bun-sqlite/session";
@@ -22,35 +22,12 @@ export interface Statement {
  */
 export type Transaction = (() => void) & Record<"deferred" | "immediate" | "exclusive", () => void>;
 
-/**
- * The subset of Bun's `Database` in use. Failures throw an error named SQLiteError with SQLite's
- * error code.
- */
-export interface SqliteFile {
-  exec(sql: string): void;
-  query(sql: string): Statement;
-  prepare(sql: string): Statement;
-  transaction(work: () => void): Transaction;
-  /** Releases the file immediately and invalidates its statements. */
-  close(): void;
-}
-
 export type DrizzleDatabase = BaseSQLiteDatabase<"sync", void>;
 
 /** Opens or creates the file; its directory must exist. */
 export function openSqlite(path: string): SqliteFile {
-  const bunSqlite = process.getBuiltinModule("bun:sqlite") as
-    | typeof import("bun:sqlite")
-    | undefined;
-  if (bunSqlite !== undefined) {
-    const file = new bunSqlite.Database(path, { create: true });
-    const close = file.close.bind(file, true);
-    // `close` is bound to `true` above. Otherwise Bun would keep the file open until all of
-    // Drizzle's statements had been garbage collected.
-    return Object.assign(file, { close }) as unknown as SqliteFile;
-  }
-  const nodeSqlite = process.getBuiltinModule("node:sqlite");
-  return new NodeSqliteFile(withBunErrors(() => new nodeSqlite.DatabaseSync(path)));
+  const { DatabaseSync } = process.getBuiltinModule("node:sqlite");
+  return new SqliteFile(withBunErrors(() => new DatabaseSync(path)));
 }
 
 /** Builds the Drizzle instance by hand, because Drizzle's factory imports `bun:sqlite`. */
@@ -61,7 +38,8 @@ export function createDrizzle(file: SqliteFile): DrizzleDatabase {
   return new BaseSQLiteDatabase("sync", dialect, session as never, undefined) as DrizzleDatabase;
 }
 
-class NodeSqliteFile implements SqliteFile {
+/** Failures throw an error named SQLiteError with SQLite's error code. */
+export class SqliteFile {
   readonly #file: DatabaseSync;
 
   constructor(file: DatabaseSync) {
@@ -114,8 +92,9 @@ class NodeSqliteFile implements SqliteFile {
     return Object.assign(() => deferred(), { deferred, ...others });
   }
 
+  /** Releases the file immediately and invalidates its statements. */
   close(): void {
-    this.#file.close();
+    if (this.#file.isOpen) this.#file.close();
   }
 }
 
