@@ -16,7 +16,7 @@ import type { ScratchDisk } from "../../core/ports/scratch-disk.ts";
  * Opens a temporary file and unlinks it immediately, so that it is freed even if the process is
  * killed.
  */
-export function openUnnamedFile(parent = tmpdir()): number {
+function openUnnamedFile(parent: string): number {
   const directory = mkdtempSync(join(parent, "lokits-spill-"));
   try {
     return openSync(join(directory, "spill"), "a+");

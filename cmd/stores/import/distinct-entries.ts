@@ -6,13 +6,13 @@
  * The result depends only on the input, so importing the same files again adds nothing.
  */
 
-import { closeSync, readSync, writeFileSync } from "node:fs";
-import { openUnnamedFile } from "../../../adapters/disk/unnamed-file.ts";
+import { createScratchDisk } from "../../../adapters/disk/unnamed-file.ts";
 import { crc32c } from "../../../core/lib/bytes/crc32c.ts";
 import { lowerBound } from "../../../core/lib/bytes/lower-bound.ts";
 import { utf8 } from "../../../core/lib/bytes/text.ts";
 import { toLanes } from "../../../core/lib/bytes/timestamp-lanes.ts";
 import { labelsKey } from "../../../core/lib/labels/labels.ts";
+import { Scratch, type ScratchBuffer } from "../../../core/lib/spill/scratch.ts";
 import type { Block } from "../../../core/model/block.ts";
 import type { Labels } from "../../../core/model/labels.ts";
 import { getRowPairs, pairsToStrings } from "../../../core/storage/chunk/deduplicate.ts";
@@ -48,14 +48,19 @@ export interface DistinctOptions {
 export class DistinctEntries {
   readonly #comparesMetadata: boolean;
   readonly #pageKeys: number;
-  readonly #store: KeyStore;
+  readonly #store: ScratchBuffer;
   readonly #streams = new Map<string, StreamHistory>();
   #unpagedKeyCount = 0;
 
   constructor({ comparesMetadata, pageKeys = PAGE_KEYS }: DistinctOptions) {
     this.#comparesMetadata = comparesMetadata;
     this.#pageKeys = pageKeys;
-    this.#store = new KeyStore(MAX_MEMORY_PAGES * pageKeys);
+    const bufferBytes = MAX_MEMORY_PAGES * pageKeys * Float64Array.BYTES_PER_ELEMENT;
+    this.#store = new Scratch({
+      disk: createScratchDisk(),
+      bufferBytes,
+      maxBytes: 0,
+    }).createBuffer();
   }
 
   /**
@@ -96,8 +101,9 @@ export class DistinctEntries {
 interface Page {
   readonly minTime: bigint;
   readonly maxTime: bigint;
-  /** Returns the sorted keys. */
-  readonly read: () => Float64Array;
+  /** The bytes of its sorted keys in the store. */
+  readonly start: number;
+  readonly end: number;
   cachedKeys?: Float64Array | undefined;
 }
 
@@ -106,7 +112,7 @@ interface Page {
  * over at an earlier time, which begins a new pass through the pages.
  */
 class StreamHistory {
-  readonly #store: KeyStore;
+  readonly #store: ScratchBuffer;
   readonly #pageKeys: number;
   readonly #pages: Page[] = [];
   /** The pages whose time range covers the current timestamp. */
@@ -118,7 +124,7 @@ class StreamHistory {
   #lastAssignedTime = 0n;
   #sameTimeCount = 0;
 
-  constructor(store: KeyStore, pageKeys: number) {
+  constructor(store: ScratchBuffer, pageKeys: number) {
     this.#store = store;
     this.#pageKeys = pageKeys;
   }
@@ -156,7 +162,9 @@ class StreamHistory {
   packPage(): void {
     if (this.#unpaged === undefined) return;
     const { keys, minTime, maxTime } = this.#unpaged;
-    const page = { minTime, maxTime, read: this.#store.add(Float64Array.from(keys).sort()) };
+    const start = this.#store.length;
+    this.#store.append(new Uint8Array(Float64Array.from(keys).sort().buffer));
+    const page = { minTime, maxTime, start, end: this.#store.length };
     this.#pages.push(page);
     this.#currentPages.push(page);
     this.#unpaged = undefined;
@@ -187,9 +195,14 @@ class StreamHistory {
       if (page.maxTime < time) {
         page.cachedKeys = undefined;
         this.#currentPages.splice(index, 1);
-      } else if (contains((page.cachedKeys ??= page.read()), key)) return true;
+      } else if (contains((page.cachedKeys ??= this.#readKeys(page)), key)) return true;
     }
     return false;
+  }
+
+  #readKeys({ start, end }: Page): Float64Array {
+    const { buffer, byteOffset, length } = this.#store.subarray(start, end);
+    return new Float64Array(buffer, byteOffset, length / Float64Array.BYTES_PER_ELEMENT);
   }
 }
 
@@ -211,38 +224,4 @@ function computeKey(time: bigint, hash: number): number {
 
 function contains(sorted: Float64Array, key: number): boolean {
   return sorted[lowerBound(sorted, key, 0, sorted.length)] === key;
-}
-
-/** Holds pages in memory up to a limit, and the rest in a temporary file. */
-class KeyStore {
-  #freeKeys: number;
-  #descriptor: number | undefined;
-  #size = 0;
-
-  constructor(memoryKeys: number) {
-    this.#freeKeys = memoryKeys;
-  }
-
-  add(keys: Float64Array): Page["read"] {
-    if (keys.length > this.#freeKeys) return this.#spill(keys);
-    this.#freeKeys -= keys.length;
-    return () => keys;
-  }
-
-  close(): void {
-    if (this.#descriptor !== undefined) closeSync(this.#descriptor);
-    this.#descriptor = undefined;
-  }
-
-  #spill({ buffer, byteLength }: Float64Array): Page["read"] {
-    const descriptor = (this.#descriptor ??= openUnnamedFile());
-    const position = this.#size;
-    writeFileSync(descriptor, new Uint8Array(buffer));
-    this.#size += byteLength;
-    return () => {
-      const bytes = new Uint8Array(byteLength);
-      readSync(descriptor, bytes, 0, byteLength, position);
-      return new Float64Array(bytes.buffer);
-    };
-  }
 }
