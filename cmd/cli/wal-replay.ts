@@ -8,22 +8,17 @@ import { join } from "node:path";
 import type { ArgsDef } from "citty";
 import { LocalWalDisk } from "../../adapters/disk/log-disk.ts";
 import { withWalSnapshot } from "../../adapters/disk/wal-snapshot.ts";
-import { Ingester } from "../../core/ingest/ingester/ingester.ts";
-import { Recovery } from "../../core/ingest/ingester/recovery.ts";
-import { DEFAULT_INGESTER } from "../../core/ingest/ingester/settings.ts";
 import { readWalLines, type WalLine } from "../../core/ingest/ingester/wal-lines.ts";
 import { type CompiledMatcher, compileMatcher, matchesAll } from "../../core/lib/labels/matcher.ts";
 import { pluralize } from "../../core/lib/text/pluralize.ts";
-import { NOOP_METER } from "../../core/ports/meter.ts";
-import type { WalDisk } from "../../core/ports/wal-disk.ts";
-import { type DiskIdentity, IdentityFile } from "../../core/storage/wal/identity-file.ts";
+import { IdentityFile } from "../../core/storage/wal/identity-file.ts";
 import { FORMAT_GUARD } from "../../core/storage/wal/layout.ts";
 import type { Damage } from "../../core/storage/wal/segment-reader.ts";
 import { stderrLogger } from "../platform/logger.ts";
 import { runtime } from "../platform/runtime.ts";
 import { tryParseQuery } from "../query/user-query.ts";
-import { COMMAND_LIMITS } from "../stores/command-limits.ts";
 import { openWritableBuckets } from "../stores/open-buckets.ts";
+import { flushWal } from "../stores/unflushed-lines.ts";
 import { expandAngleSelectors } from "../terminal/angle-selectors.ts";
 import { type Flags, rejectFlags, UsageError } from "../terminal/flags.ts";
 import { LineFormat } from "../terminal/line-format.ts";
@@ -87,8 +82,15 @@ async function walReplay(flags: Flags): Promise<number> {
   const tenant = flags.text("org-id");
   const verify = flags.isEnabled("verify");
   const storeIn = async (store: string) => {
-    const options = { store, config: flags.text("config.file"), tenant, onDamage, expected };
-    await withWalSnapshot(dir, (disk) => storeWal(disk, options));
+    const logger = stderrLogger("warn");
+    const { buckets, schema } = await openWritableBuckets({
+      store,
+      config: flags.text("config.file"),
+      logger,
+    });
+    const options = { schema, logger, tenant, onDamage, expected };
+    const lines = await withWalSnapshot(dir, (disk) => flushWal(disk, buckets, options));
+    console.error(`${pluralize(lines, "line")} stored in ${store}`);
     if (tenant === undefined && names.includes(FORMAT_GUARD))
       console.error(`to start Loki or lokits before 0.7.0 there, move ${dir} away or empty it`);
     // A crash leaves a torn tail, whose lines were never acknowledged.
@@ -132,41 +134,4 @@ function parseWalSelector(text: string): CompiledMatcher[] {
       `expected a selector such as {app="x"} but got ${text}; to filter the lines, pipe them into lokits query`,
     );
   return expr.matchers.map(compileMatcher);
-}
-
-interface StoreOptions {
-  readonly store: string;
-  readonly config: string | undefined;
-  /** The tenant whose lines are stored, or undefined for all tenants. */
-  readonly tenant: string | undefined;
-  readonly expected: DiskIdentity;
-  readonly onDamage: (damage: Damage) => void;
-}
-
-/** Replays the WAL into a temporary in-process ingester and flushes that to the bucket. */
-async function storeWal(
-  disk: WalDisk,
-  { store, config, tenant, onDamage, expected }: StoreOptions,
-): Promise<void> {
-  const logger = stderrLogger("warn");
-  const { buckets, schema } = await openWritableBuckets({ store, config, logger });
-  const { clock, codecs } = runtime;
-  const settings = {
-    ...DEFAULT_INGESTER,
-    wal: { ...DEFAULT_INGESTER.wal, replayMemoryCeiling: 256 << 20 },
-  };
-  const ingester = new Ingester({
-    settings,
-    schema,
-    limits: COMMAND_LIMITS,
-    codecs,
-    clock,
-    logger,
-    meter: NOOP_METER,
-  });
-  const flusher = ingester.createFlusher(buckets);
-  const recovery = new Recovery(ingester, flusher);
-  await recovery.run(disk, { tenant, onDamage, expected });
-  await flusher.sweep({ force: true });
-  console.error(`${pluralize(recovery.counts.entries, "line")} stored in ${store}`);
 }

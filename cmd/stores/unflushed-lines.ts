@@ -1,4 +1,5 @@
 /** Turns the lines of a server's write-ahead log (WAL) into chunks and index files. */
+
 import { LocalWalDisk } from "../../adapters/disk/log-disk.ts";
 import { withWalSnapshot } from "../../adapters/disk/wal-snapshot.ts";
 import { Ingester } from "../../core/ingest/ingester/ingester.ts";
@@ -7,8 +8,9 @@ import { DEFAULT_INGESTER } from "../../core/ingest/ingester/settings.ts";
 import type { DeleteRequest } from "../../core/model/delete-request.ts";
 import type { Schema } from "../../core/model/schema.ts";
 import { ACCEPT_LOSS_COMMAND } from "../../core/model/wal-loss.ts";
-import { NOOP_LOGGER } from "../../core/ports/logger.ts";
+import { type Logger, NOOP_LOGGER } from "../../core/ports/logger.ts";
 import { NOOP_METER } from "../../core/ports/meter.ts";
+import type { WalDisk } from "../../core/ports/wal-disk.ts";
 import { CheckedDeletes } from "../../core/server/roles/checked-deletes.ts";
 import {
   appliedRequests,
@@ -53,20 +55,39 @@ export async function replayUnflushedLines(
     for (const objects of new Set(sources.map((store) => store.objects)))
       for (const request of await appliedRequests(new BucketDeleteRequests({ ...deps, objects })))
         if (checked.mayHaveMissed(request, writtenMs)) missed.push(request);
-    const wal = { ...DEFAULT_INGESTER.wal, replayMemoryCeiling: REPLAY_MEMORY_BYTES };
-    const settings = { ...DEFAULT_INGESTER, wal };
-    const ingester = new Ingester({ ...deps, settings, schema, meter: NOOP_METER });
-    const flusher = ingester.createFlusher(withoutDeletedLines(buckets, missed));
+
     const damage: Damage[] = [];
     const onDamage = (found: Damage) => damage.push(found);
-    await new Recovery(ingester, flusher).run(disk, { expected: identity, onDamage });
-    await flusher.sweep({ force: true });
+    const options = { schema, logger: NOOP_LOGGER, expected: identity, onDamage };
+    await flushWal(disk, withoutDeletedLines(buckets, missed), options);
     // A torn record was still being written, so its lines were not acknowledged.
     const lost = damage.filter(({ kind }) => kind !== "torn");
     if (identity.loss === undefined) return lost;
     const what = `the server has recorded a loss of lines, which ${ACCEPT_LOSS_COMMAND} accepts`;
     return [...lost, { kind: "hole", segment: IDENTITY_FILE, offset: 0, what }];
   });
+}
+
+type FlushOptions = Parameters<Recovery["run"]>[1] & {
+  readonly schema: Schema;
+  readonly logger: Logger;
+};
+
+/** Replays a WAL into a temporary ingester and flushes that. Returns the number of lines. */
+export async function flushWal(
+  disk: WalDisk,
+  sink: ChunkSink,
+  { schema, logger, ...options }: FlushOptions,
+): Promise<number> {
+  const { clock, codecs } = runtime;
+  const wal = { ...DEFAULT_INGESTER.wal, replayMemoryCeiling: REPLAY_MEMORY_BYTES };
+  const deps = { limits: COMMAND_LIMITS, logger, clock, codecs, meter: NOOP_METER };
+  const ingester = new Ingester({ ...deps, settings: { ...DEFAULT_INGESTER, wal }, schema });
+  const flusher = ingester.createFlusher(sink);
+  const recovery = new Recovery(ingester, flusher);
+  await recovery.run(disk, options);
+  await flusher.sweep({ force: true });
+  return recovery.counts.entries;
 }
 
 function withoutDeletedLines(sink: ChunkSink, requests: readonly DeleteRequest[]): ChunkSink {
