@@ -1,6 +1,7 @@
 /** The S3 driver that uses the AWS SDK. */
 
 import {
+  type $Command,
   AbortMultipartUploadCommand,
   CompleteMultipartUploadCommand,
   CreateMultipartUploadCommand,
@@ -12,6 +13,9 @@ import {
   type ListObjectsV2Output,
   PutObjectCommand,
   type S3Client,
+  type S3ClientResolvedConfig,
+  type ServiceInputTypes,
+  type ServiceOutputTypes,
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
 import { readBody } from "../../../core/storage/objstore/body.ts";
@@ -52,24 +56,21 @@ export class SdkS3Driver implements StoreDriver {
     const input = { Bucket: bucket, Key: key, ...(range !== undefined && { Range: range }) };
     const command = new GetObjectCommand(input);
     if (checksum) requestChecksum(command);
-    return mapErrors(async () => {
-      const response = await this.#client.send(command, toSendOptions(attempt));
-      attempt.progress();
-      const chunks = response.Body as AsyncIterable<Uint8Array> | undefined;
-      const bytes = await readBody(chunks ?? noChunks(), response.ContentLength, attempt.progress);
-      return { ...toObjectHeaders(response), range: response.ContentRange, bytes };
-    });
+    const response = await this.#send(command, attempt);
+    attempt.progress();
+    const chunks = (response.Body as AsyncIterable<Uint8Array> | undefined) ?? noChunks();
+    const bytes = await readBody(chunks, response.ContentLength, attempt.progress).catch(
+      throwRemoteFailure,
+    );
+    return { ...toObjectHeaders(response), range: response.ContentRange, bytes };
   }
 
   async head({ bucket, key }: ObjectLocation, attempt: Attempt): Promise<ObjectHeaders> {
     const command = new HeadObjectCommand({ Bucket: bucket, Key: key });
-    try {
-      return toObjectHeaders(await this.#client.send(command, toSendOptions(attempt)));
-    } catch (error) {
-      const failure = toRemoteFailure(error);
+    return await this.#send(command, attempt).then(toObjectHeaders, (failure: RemoteFailure) => {
       // A HEAD response has no body with an error code, so any 404 is taken as a missing object.
       throw failure.status === 404 ? new RemoteFailure(ABSENT, 404) : failure;
-    }
+    });
   }
 
   async put(
@@ -89,12 +90,12 @@ export class SdkS3Driver implements StoreDriver {
       ...(options.ifAbsent && { IfNoneMatch: "*" }),
       ...this.#writeOptions,
     });
-    return toWriteResult(await mapErrors(() => this.#client.send(command, toSendOptions(attempt))));
+    return toWriteResult(await this.#send(command, attempt));
   }
 
   async delete({ bucket, key }: ObjectLocation, attempt: Attempt): Promise<void> {
     const command = new DeleteObjectCommand({ Bucket: bucket, Key: key });
-    await mapErrors(() => this.#client.send(command, toSendOptions(attempt)));
+    await this.#send(command, attempt);
   }
 
   async list(bucket: string, query: ListQuery, attempt: Attempt): Promise<ListPage> {
@@ -106,14 +107,10 @@ export class SdkS3Driver implements StoreDriver {
     };
     const v2 = { ...input, StartAfter: startAfter, ContinuationToken: query.token };
     // A marker means that the caller is paging with version 1 of the listing API.
-    const response = await mapErrors<ListObjectsV2Output>(() =>
+    const response: ListObjectsV2Output =
       marker === undefined
-        ? this.#client.send(new ListObjectsV2Command(v2), toSendOptions(attempt))
-        : this.#client.send(
-            new ListObjectsCommand({ ...input, Marker: marker }),
-            toSendOptions(attempt),
-          ),
-    );
+        ? await this.#send(new ListObjectsV2Command(v2), attempt)
+        : await this.#send(new ListObjectsCommand({ ...input, Marker: marker }), attempt);
     // The SDK parses any unrelated 200 response, such as a proxy's HTML page, as an empty listing.
     if ((response.IsTruncated ?? response.Name ?? response.Contents) === undefined)
       throw new RemoteFailure(
@@ -145,7 +142,7 @@ export class SdkS3Driver implements StoreDriver {
       Metadata: options.metadata,
       ...this.#writeOptions,
     });
-    const response = await mapErrors(() => this.#client.send(command, toSendOptions(attempt)));
+    const response = await this.#send(command, attempt);
     return response.UploadId ?? "";
   }
 
@@ -159,7 +156,7 @@ export class SdkS3Driver implements StoreDriver {
       ContentLength: part.bytes.length,
       ContentMD5: part.md5,
     });
-    return toWriteResult(await mapErrors(() => this.#client.send(command, toSendOptions(attempt))));
+    return toWriteResult(await this.#send(command, attempt));
   }
 
   async completeMultipart(
@@ -176,14 +173,19 @@ export class SdkS3Driver implements StoreDriver {
       MultipartUpload: { Parts: parts },
       ...(ifAbsent && { IfNoneMatch: "*" }),
     });
-    await mapErrors(() => this.#client.send(command, toSendOptions(attempt)));
+    await this.#send(command, attempt);
   }
 
   async abortMultipart({ bucket, key, uploadId }: UploadLocation, attempt: Attempt): Promise<void> {
     const input = { Bucket: bucket, Key: key, UploadId: uploadId };
-    await mapErrors(() =>
-      this.#client.send(new AbortMultipartUploadCommand(input), toSendOptions(attempt)),
-    );
+    await this.#send(new AbortMultipartUploadCommand(input), attempt);
+  }
+
+  async #send<Input extends ServiceInputTypes, Output extends ServiceOutputTypes>(
+    command: $Command<Input, Output, S3ClientResolvedConfig, ServiceInputTypes, ServiceOutputTypes>,
+    { signal }: Attempt,
+  ): Promise<Output> {
+    return await this.#client.send(command, { abortSignal: signal }).catch(throwRemoteFailure);
   }
 }
 
@@ -244,16 +246,8 @@ function toWriteResult(response: SdkResponse): WriteResult {
   };
 }
 
-async function mapErrors<T>(request: () => Promise<T>): Promise<T> {
-  try {
-    return await request();
-  } catch (error) {
-    throw toRemoteFailure(error);
-  }
-}
-
-function toSendOptions({ signal }: Attempt): { abortSignal: AbortSignal } {
-  return { abortSignal: signal };
+function throwRemoteFailure(error: unknown): never {
+  throw toRemoteFailure(error);
 }
 
 async function* noChunks(): AsyncGenerator<Uint8Array> {}
