@@ -15,12 +15,12 @@ import { Bucket, type SegmentSettings } from "../../core/storage/store/bucket.ts
 import { discoverSchema } from "../../core/storage/store/index/discover-schema.ts";
 import type { UnsupportedPeriod } from "../../core/storage/store/index/unsupported-periods.ts";
 import { Buckets } from "../../core/storage/store/objects/buckets.ts";
+import { startSegmentBuild } from "../platform/background.ts";
 import { runtime } from "../platform/runtime.ts";
 import { UsageError } from "../terminal/flags.ts";
 import { assertBucketExists, assertCanBeWritten } from "./bucket-exists.ts";
 import { COMMAND_LIMITS } from "./command-limits.ts";
 import { openCommandStore } from "./data-directory.ts";
-import { createCliSegmentSettings } from "./segment-settings.ts";
 import {
   type ConfiguredStore,
   describesServer,
@@ -77,8 +77,8 @@ export async function openWritableBuckets(
 ): Promise<{ buckets: Buckets; schema: Schema }> {
   const { all, schema } = await openBuckets(options);
   if (schema !== undefined) return { buckets: new Buckets(all), schema };
-  const discovered = await withSchema(all[0]!);
-  return { buckets: new Buckets([discovered.bucket]), schema: discovered.schema };
+  const discovered = await discoverSchema(all[0]!);
+  return { buckets: new Buckets([all[0]!.withSchema(discovered)]), schema: discovered };
 }
 
 export interface ServerBucketDeps {
@@ -101,12 +101,6 @@ export function createServerBuckets(
     stores.map((store) => makeBucket(store, schema, deps)),
     unsupportedPeriods,
   );
-}
-
-async function withSchema(bucket: Bucket): Promise<{ bucket: Bucket; schema: Schema }> {
-  if (bucket.schema !== undefined) return { bucket, schema: bucket.schema };
-  const schema = await discoverSchema(bucket);
-  return { bucket: bucket.withSchema(schema), schema };
 }
 
 interface Stores {
@@ -145,7 +139,7 @@ export function createCommandBucket(
     limits: COMMAND_LIMITS,
     logger,
     uploader,
-    segments: createCliSegmentSettings(usesSegments),
+    segments: { enabled: usesSegments, startBuild: startSegmentBuild },
   });
 }
 

@@ -40,27 +40,18 @@ export const STORE_PROVIDERS: readonly StoreProvider[] = [
     names: ["bos"],
     block: "bos",
     schemes: ["bos"],
-    load: async () => {
-      const { bosOptions, createS3CompatibleOpener } = await import("./s3-compatible.ts");
-      return createS3CompatibleOpener("bos", bosOptions);
-    },
+    load: async () => (await import("./s3-compatible.ts")).BOS,
   },
   {
     names: ["alibabacloud"],
     block: "alibabacloud",
     schemes: ["oss"],
-    load: async () => {
-      const { ossOptions, createS3CompatibleOpener } = await import("./s3-compatible.ts");
-      return createS3CompatibleOpener("alibabacloud", ossOptions);
-    },
+    load: async () => (await import("./s3-compatible.ts")).OSS,
   },
   {
     names: ["cos"],
     block: "cos",
     schemes: ["cos"],
-    load: async () => {
-      const { cosOptions, createS3CompatibleOpener } = await import("./s3-compatible.ts");
-      return createS3CompatibleOpener("cos", cosOptions);
-    },
+    load: async () => (await import("./s3-compatible.ts")).COS,
   },
 ];

@@ -52,6 +52,10 @@ export const cosOptions: ToS3Options = (read) => ({
   s3forcepathstyle: read("forcepathstyle") === true,
 });
 
+export const BOS: RemoteOpener = createS3CompatibleOpener("bos", bosOptions);
+export const OSS: RemoteOpener = createS3CompatibleOpener("alibabacloud", ossOptions);
+export const COS: RemoteOpener = createS3CompatibleOpener("cos", cosOptions);
+
 function parseHost(endpoint: string): string {
   return endpoint.replace(/^https?:\/\//, "").replace(/\/$/, "");
 }
@@ -60,7 +64,7 @@ function parseHost(endpoint: string): string {
  * Creates the opener for the provider `name`. It opens a store only from the configuration; with
  * `--store`, the user must give an `s3://` URL instead.
  */
-export function createS3CompatibleOpener(name: string, toS3Options: ToS3Options): RemoteOpener {
+function createS3CompatibleOpener(name: string, toS3Options: ToS3Options): RemoteOpener {
   return {
     openFromUrl: async () => {
       throw new UsageError(

@@ -1,18 +1,21 @@
 /** Tests indexBucket(), which builds the missing full-text index segments of a bucket. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Finding } from "../../../core/storage/repair/finding.ts";
 import { verifyBucket } from "../../../core/storage/repair/verify.ts";
 import { SEGMENTS_PREFIX } from "../../../core/storage/store/segments/keys.ts";
 import { openTestBucket, smallBucket } from "../../../fixtures/repair/small-bucket.ts";
+import { startSegmentBuild } from "../../platform/background.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { createCliSegmentSettings } from "../../stores/segment-settings.ts";
 import { type IndexBucketOptions, indexBucket } from "./index-bucket.ts";
 
 /** Creates a bucket with five unindexed chunks, and helpers to index, verify and list it. */
 async function setUp() {
   const { objects, chunks } = await smallBucket({ form: "plain" });
-  const bucket = openTestBucket(objects, { segments: createCliSegmentSettings() });
+  const bucket = openTestBucket(objects, {
+    segments: { enabled: true, startBuild: startSegmentBuild },
+  });
   const findingKinds: string[] = [];
   const onFinding = ({ kind }: Finding) => void findingKinds.push(kind);
   const runIndexing = (overrides: Partial<IndexBucketOptions> = {}) =>

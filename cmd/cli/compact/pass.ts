@@ -14,6 +14,7 @@ import { listIndexLocations } from "../../../core/server/roles/compactor.ts";
 import type { PassOptions } from "../../../core/storage/compactor/pass.ts";
 import { runPass } from "../../../core/storage/compactor/pass.ts";
 import { endLeaseReservations, withLease } from "../../../core/storage/compactor/service.ts";
+import { startSegmentBuild } from "../../platform/background.ts";
 import { stderrLogger } from "../../platform/logger.ts";
 import { anonymousMemory, memoryLimit } from "../../platform/memory.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -37,7 +38,6 @@ import {
   openBuckets,
   openWritableBuckets,
 } from "../../stores/open-buckets.ts";
-import { createCliSegmentSettings } from "../../stores/segment-settings.ts";
 import { openServerLogs } from "../../stores/server-logs.ts";
 import { describesServer, openServerStores, toLoadOptions } from "../../stores/store-config.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
@@ -279,7 +279,10 @@ async function loadConfiguredOptions(flags: Flags, logger: Logger): Promise<Leas
   const storage = await openServerStores(location, store);
   const { limits } = settings;
   const { schema } = storage;
-  const segments = createCliSegmentSettings(loaded.config.bool("storage_config.index_segments"));
+  const segments = {
+    enabled: loaded.config.bool("storage_config.index_segments"),
+    startBuild: startSegmentBuild,
+  };
   // A preview includes the unflushed lines, because the server may store them before the real pass.
   const buckets =
     flags.isEnabled("dry-run") && location.dataDir !== undefined
