@@ -41,7 +41,7 @@ import { type Bindings, createBindingReader } from "./bindings.ts";
 import { codecs } from "./codecs.ts";
 import { loadEdgeConfig } from "./config.ts";
 import type { InFlightOperations } from "./in-flight.ts";
-import { KeepAliveStore } from "./keep-alive-store.ts";
+import { keepAliveStore } from "./keep-alive-store.ts";
 import {
   CACHE_BYTES,
   EdgeLimits,
@@ -75,7 +75,7 @@ export async function openEdgeService(
   await tenantLimits.reload();
   const metrics = new Metrics(FAMILIES);
   const logger = createConsoleLogger(config);
-  const store = new KeepAliveStore(await openStore(bindings, logger), inFlight);
+  const store = keepAliveStore(await openStore(bindings, logger), inFlight);
   const settings = {
     ...httpSettings(loaded),
     maxPushBytes: MAX_PUSH_BYTES,
