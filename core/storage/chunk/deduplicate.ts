@@ -18,44 +18,32 @@ export function withoutDuplicates(
   block: Block,
   order: Uint32Array | undefined,
 ): { kept: Uint32Array; duplicateOf: Int32Array } | undefined {
-  const comparer = new EntryComparer(block);
-  const { lanes } = comparer;
+  const lanes = toLanes(block.times);
+  const tied = new TiedRows(block);
   // Both arrays are allocated at the first duplicate. Until then, every row so far is kept.
   let kept: Uint32Array | undefined;
   let duplicateOf: Int32Array | undefined;
   let count = 0;
-  let index: RowHashTable | undefined;
-  /** The position in `kept` of the first row with the current timestamp. */
-  let tieStart = 0;
   let previousRow = -1;
+  /** The first row with the current timestamp. Most have no tie, and so never enter `tied`. */
+  let firstRow = -1;
   for (let position = 0; position < block.rows; position++) {
-    const row = order === undefined ? position : order[position]!;
+    const row = rowAt(order, position);
     const hasSameTime =
       previousRow >= 0 &&
       lanes[2 * row] === lanes[2 * previousRow] &&
       lanes[2 * row + 1] === lanes[2 * previousRow + 1];
+    if (!hasSameTime) firstRow = row;
+    else if (previousRow === firstRow) tied.restart(firstRow);
     previousRow = row;
-    if (!hasSameTime) {
-      tieStart = count;
-      index = undefined;
-    } else {
-      if (index === undefined && count - tieStart > MAX_PAIRWISE_ROWS) {
-        index = new RowHashTable();
-        for (let other = tieStart; other < count; other++) {
-          const keptRow = rowAt(kept ?? order, other);
-          index.add(comparer.hash(keptRow), keptRow);
-        }
-      }
-      const tied = { rows: kept ?? order, start: tieStart, end: count };
-      const original =
-        index === undefined ? findByScan(comparer, row, tied) : findByHash(comparer, row, index);
+    if (hasSameTime) {
+      const original = tied.findOrAdd(row);
       if (original !== NO_ROW) {
         duplicateOf ??= new Int32Array(block.rows).fill(NO_ROW);
         duplicateOf[row] = original;
         kept ??= order?.slice() ?? identityOrder(block.rows);
         continue;
       }
-      index?.add(comparer.hash(row), row);
     }
     if (kept !== undefined) kept[count] = row;
     count++;
@@ -68,12 +56,10 @@ export function withoutDuplicates(
  * needed to keep their order: the lines a, b, a, c, all at time 5, get the times 5, 5, 6, 6.
  */
 export function* separateDuplicates(block: Block): Steps {
-  const comparer = new EntryComparer(block);
-  const { lanes } = comparer;
+  const lanes = toLanes(block.times);
   const order = timeOrder(lanes, block.rows);
-  let index: RowHashTable | undefined;
-  /** The position in `order` of the first row with the current timestamp. */
-  let tieStart = 0;
+  const tied = new TiedRows(block);
+  tied.restart(rowAt(order, 0));
   for (let position = 1; position < block.rows; position++) {
     if (endsStep(position)) yield;
     const row = rowAt(order, position);
@@ -81,69 +67,85 @@ export function* separateDuplicates(block: Block): Steps {
     if (compareTimes(lanes, row, lanes, previousRow) <= 0) {
       lanes[2 * row] = lanes[2 * previousRow]!;
       lanes[2 * row + 1] = lanes[2 * previousRow + 1]!;
-      if (index === undefined && position - tieStart > MAX_PAIRWISE_ROWS) {
-        index = new RowHashTable();
-        for (let other = tieStart; other < position; other++)
-          index.add(comparer.hash(rowAt(order, other)), rowAt(order, other));
-      }
-      const hash = index === undefined ? 0 : comparer.hash(row);
-      const original =
-        index?.find(hash, (other) => comparer.isSameEntry(row, other)) ??
-        findByScan(comparer, row, { rows: order, start: tieStart, end: position });
-      if (original === NO_ROW) {
-        index?.add(hash, row);
-        continue;
-      }
+      if (tied.findOrAdd(row) === NO_ROW) continue;
       block.times[row]!++;
     }
-    tieStart = position;
-    index = undefined;
+    tied.restart(row);
   }
 }
 
-function findByScan(
-  comparer: EntryComparer,
-  row: number,
-  tied: { rows: Uint32Array | undefined; start: number; end: number },
-): number {
-  for (let position = tied.start; position < tied.end; position++) {
-    const other = rowAt(tied.rows, position);
-    if (comparer.isSameEntry(row, other)) return other;
-  }
-  return NO_ROW;
-}
-
-function findByHash(comparer: EntryComparer, row: number, index: RowHashTable): number {
-  return index.find(comparer.hash(row), (other) => comparer.isSameEntry(row, other));
-}
-
-/** Compares and hashes the rows of a block. */
-class EntryComparer {
-  readonly lanes: Uint32Array;
-  readonly #columns: TimedLines;
-  readonly #metadata: MetadataColumn | undefined;
+/** A set of distinct rows of a block that share one timestamp. */
+class TiedRows {
+  readonly #block: Block;
+  /** The first `#count` elements are the set, until `#rowsByHash` takes over. */
+  readonly #rows: number[] = [NO_ROW];
+  #count = 0;
+  /** A row whose hash is taken gets the next free key. */
+  #rowsByHash: Map<number, number> | undefined;
   /**
    * The metadata pairs, renumbered so that equal strings have equal indexes. Computed on first use.
    */
   #canonicalPairs: Uint32Array | undefined;
 
   constructor(block: Block) {
-    this.lanes = toLanes(block.times);
-    const { text, starts, ends, metadata } = block;
-    this.#columns = { lanes: this.lanes, text, starts, ends };
-    this.#metadata = metadata;
+    this.#block = block;
   }
 
-  isSameEntry(leftRow: number, rightRow: number): boolean {
-    if (!sameTimeAndLine(this.#columns, leftRow, rightRow)) return false;
-    return samePairs(getRowPairs(this.#metadata, leftRow), getRowPairs(this.#metadata, rightRow));
+  /** Replaces the set with the first row of another timestamp. */
+  restart(row: number): void {
+    this.#rows[0] = row;
+    this.#count = 1;
+    this.#rowsByHash = undefined;
   }
 
-  hash(row: number): number {
-    const pairs = getRowPairs(this.#metadata, row);
-    if (pairs.start === pairs.end) return hashEntry(this.#columns, row, pairs);
-    this.#canonicalPairs ??= canonicalizePairs(pairs);
-    return hashEntry(this.#columns, row, { ...pairs, pairs: this.#canonicalPairs });
+  /** Returns the row that has the same entry. If there is none, adds the row and returns NO_ROW. */
+  findOrAdd(row: number): number {
+    const rows = this.#rows;
+    if (this.#count > MAX_PAIRWISE_ROWS) {
+      if (this.#rowsByHash === undefined) {
+        this.#rowsByHash = new Map();
+        for (const other of rows) this.#findOrAddByHash(this.#rowsByHash, other);
+      }
+      return this.#findOrAddByHash(this.#rowsByHash, row);
+    }
+    for (let index = 0; index < this.#count; index++)
+      if (this.#isSameEntry(row, rows[index]!)) return rows[index]!;
+    rows[this.#count++] = row;
+    return NO_ROW;
+  }
+
+  #findOrAddByHash(rowsByHash: Map<number, number>, row: number): number {
+    let key = this.#hash(row);
+    for (let other = rowsByHash.get(key); other !== undefined; other = rowsByHash.get(++key))
+      if (this.#isSameEntry(row, other)) return other;
+    rowsByHash.set(key, row);
+    return NO_ROW;
+  }
+
+  #isSameEntry(row: number, other: number): boolean {
+    const block = this.#block;
+    return (
+      sameLine(block, row, block, other) &&
+      samePairs(getRowPairs(block.metadata, row), getRowPairs(block.metadata, other))
+    );
+  }
+
+  /** Hashes the line, and the metadata in any order. */
+  #hash(row: number): number {
+    const { text, starts, ends, metadata } = this.#block;
+    const end = ends[row]!;
+    let hash = Math.imul(end - starts[row]!, 0x9e3779b1);
+    // Hash every byte. With sampling, lines that differ only in an ID would collide and take
+    // quadratic time.
+    for (let position = starts[row]!; position < end; position++)
+      hash = Math.imul(hash ^ text[position]!, 0x01000193);
+    const pairs = getRowPairs(metadata, row);
+    if (pairs.start < pairs.end) {
+      this.#canonicalPairs ??= canonicalizePairs(pairs);
+      hash ^= hashPairs(this.#canonicalPairs, pairs.start, pairs.end);
+    }
+    // The multiplication keeps similar lines from getting adjacent keys.
+    return Math.imul(hash ^ (hash >>> 15), 0xc2b2ae3d);
   }
 }
 
@@ -173,11 +175,6 @@ export interface Lines {
   readonly ends: Uint32Array;
 }
 
-export interface TimedLines extends Lines {
-  /** The timestamps, each as two 32-bit halves: low, then high. */
-  readonly lanes: Uint32Array;
-}
-
 /**
  * The metadata of one entry. `pairs[start, end)` holds indexes into `symbols`, alternating between
  * name and value.
@@ -187,14 +184,6 @@ export interface Pairs {
   readonly pairs: Uint32Array;
   readonly start: number;
   readonly end: number;
-}
-
-/** Whether two rows have the same timestamp and line. Metadata is not compared. */
-function sameTimeAndLine(rows: TimedLines, leftRow: number, rightRow: number): boolean {
-  return (
-    compareTimes(rows.lanes, leftRow, rows.lanes, rightRow) === 0 &&
-    sameLine(rows, leftRow, rows, rightRow)
-  );
 }
 
 export function sameLine(left: Lines, leftRow: number, right: Lines, rightRow: number): boolean {
@@ -273,69 +262,3 @@ function isSubset(subset: Pairs, superset: Pairs): boolean {
 
 /** Stands in for a row number when there is no such row. */
 export const NO_ROW = -1;
-
-const MIN_SLOTS = 64;
-
-/** A hash table from entries to row numbers. */
-class RowHashTable {
-  /**
-   * Open addressing with linear probing. A slot holds the row number plus one, or 0 if it is free.
-   */
-  #slots = new Int32Array(MIN_SLOTS);
-  #hashes = new Int32Array(MIN_SLOTS);
-  #count = 0;
-
-  add(hash: number, row: number): void {
-    if (2 * (this.#count + 1) > this.#slots.length) this.#grow();
-    this.#put(hash, row + 1);
-    this.#count++;
-  }
-
-  /** Returns a row that has this hash and satisfies `isSameEntry`, or NO_ROW. */
-  find(hash: number, isSameEntry: (row: number) => boolean): number {
-    const mask = this.#slots.length - 1;
-    for (let slot = hash & mask; this.#slots[slot] !== 0; slot = (slot + 1) & mask) {
-      const row = this.#slots[slot]! - 1;
-      if (this.#hashes[slot] === hash && isSameEntry(row)) return row;
-    }
-    return NO_ROW;
-  }
-
-  #put(hash: number, value: number): void {
-    const mask = this.#slots.length - 1;
-    let slot = hash & mask;
-    while (this.#slots[slot] !== 0) slot = (slot + 1) & mask;
-    this.#slots[slot] = value;
-    this.#hashes[slot] = hash;
-  }
-
-  #grow(): void {
-    const slots = this.#slots;
-    const hashes = this.#hashes;
-    this.#slots = new Int32Array(2 * slots.length);
-    this.#hashes = new Int32Array(2 * slots.length);
-    for (let slot = 0; slot < slots.length; slot++) {
-      if (slots[slot] !== 0) this.#put(hashes[slot]!, slots[slot]!);
-    }
-  }
-}
-
-/**
- * Hashes the timestamp, the line, and the metadata in any order. Equal strings must
- * have equal indexes in `pairs`.
- */
-function hashEntry(rows: TimedLines, row: number, { pairs, start, end }: Pairs): number {
-  const { lanes, text, starts, ends } = rows;
-  let hash = Math.imul(lanes[2 * row]!, 0x9e3779b1) ^ Math.imul(lanes[2 * row + 1]!, 0x85ebca77);
-  const stop = ends[row]!;
-  const size = stop - starts[row]!;
-  hash ^= size;
-  // Hash every byte. With sampling, lines that differ only in an ID would collide and take
-  // quadratic time.
-  for (let position = starts[row]!; position < stop; position++) {
-    hash = Math.imul(hash ^ text[position]!, 0x01000193);
-  }
-  hash ^= hashPairs(pairs, start, end);
-  hash = Math.imul(hash ^ (hash >>> 15), 0xc2b2ae3d);
-  return hash ^ (hash >>> 13);
-}
