@@ -11,10 +11,10 @@ import { startKernel } from "./wasm-kernel.ts";
 const POLYNOMIAL = 0x82f63b78;
 
 /** Built on first use, since many commands load this module and compute no checksum. */
-let cachedTables: Table[] | undefined;
+let cachedTables: Int32Array | undefined;
 
-function getTables(): Table[] {
-  cachedTables ??= makeTables(16);
+function getTables(): Int32Array {
+  cachedTables ??= makeTables();
   return cachedTables;
 }
 
@@ -49,30 +49,27 @@ export function crc32cWithoutWasm(
 ): number {
   let crc = ~seed;
   let offset = start;
-  // An array pattern would run an iterator, which takes longer than a short input.
-  const tables = getTables() as unknown as Tables16;
-  const { 0: t0, 1: t1, 2: t2, 3: t3, 4: t4, 5: t5, 6: t6, 7: t7 } = tables;
-  const { 8: t8, 9: t9, 10: ta, 11: tb, 12: tc, 13: td, 14: te, 15: tf } = tables;
+  const tables = getTables();
   for (const last = end - 15; offset < last; offset += 16) {
     crc =
-      tf[(bytes[offset]! ^ crc) & 255]! ^
-      te[(bytes[offset + 1]! ^ (crc >>> 8)) & 255]! ^
-      td[(bytes[offset + 2]! ^ (crc >>> 16)) & 255]! ^
-      tc[bytes[offset + 3]! ^ (crc >>> 24)]! ^
-      tb[bytes[offset + 4]!]! ^
-      ta[bytes[offset + 5]!]! ^
-      t9[bytes[offset + 6]!]! ^
-      t8[bytes[offset + 7]!]! ^
-      t7[bytes[offset + 8]!]! ^
-      t6[bytes[offset + 9]!]! ^
-      t5[bytes[offset + 10]!]! ^
-      t4[bytes[offset + 11]!]! ^
-      t3[bytes[offset + 12]!]! ^
-      t2[bytes[offset + 13]!]! ^
-      t1[bytes[offset + 14]!]! ^
-      t0[bytes[offset + 15]!]!;
+      tables[0xf00 + ((bytes[offset]! ^ crc) & 255)]! ^
+      tables[0xe00 + ((bytes[offset + 1]! ^ (crc >>> 8)) & 255)]! ^
+      tables[0xd00 + ((bytes[offset + 2]! ^ (crc >>> 16)) & 255)]! ^
+      tables[0xc00 + (bytes[offset + 3]! ^ (crc >>> 24))]! ^
+      tables[0xb00 + bytes[offset + 4]!]! ^
+      tables[0xa00 + bytes[offset + 5]!]! ^
+      tables[0x900 + bytes[offset + 6]!]! ^
+      tables[0x800 + bytes[offset + 7]!]! ^
+      tables[0x700 + bytes[offset + 8]!]! ^
+      tables[0x600 + bytes[offset + 9]!]! ^
+      tables[0x500 + bytes[offset + 10]!]! ^
+      tables[0x400 + bytes[offset + 11]!]! ^
+      tables[0x300 + bytes[offset + 12]!]! ^
+      tables[0x200 + bytes[offset + 13]!]! ^
+      tables[0x100 + bytes[offset + 14]!]! ^
+      tables[bytes[offset + 15]!]!;
   }
-  while (offset < end) crc = t0[(crc ^ bytes[offset++]!) & 255]! ^ (crc >>> 8);
+  while (offset < end) crc = tables[(crc ^ bytes[offset++]!) & 255]! ^ (crc >>> 8);
   return ~crc >>> 0;
 }
 
@@ -81,10 +78,7 @@ export const CRC32C_TABLES_SIZE = 16 * 1024;
 
 /** Copies the lookup tables into a kernel's memory. */
 export function installCrc32cTables(memory: Uint8Array): void {
-  const words = new Int32Array(memory.buffer, memory.byteOffset, CRC32C_TABLES_SIZE / 4);
-  getTables().forEach((table, index) => {
-    words.set(table, index * 256);
-  });
+  new Int32Array(memory.buffer, memory.byteOffset, CRC32C_TABLES_SIZE / 4).set(getTables());
 }
 
 interface CrcKernel {
@@ -112,39 +106,20 @@ function startCrc(): CrcKernel | undefined {
   return { ...(wasmExports as Omit<CrcKernel, "memory">), memory };
 }
 
-type Table = Int32Array;
-type Tables16 = readonly [
-  Table,
-  Table,
-  Table,
-  Table,
-  Table,
-  Table,
-  Table,
-  Table,
-  Table,
-  Table,
-  Table,
-  Table,
-  Table,
-  Table,
-  Table,
-  Table,
-];
-
-/** Table n maps a byte to its effect on the CRC when n more bytes follow it. */
-function makeTables(count: number): Table[] {
-  const tables = Array.from({ length: count }, () => new Int32Array(256));
+/**
+ * Table n starts at index 256 * n. It maps a byte to its effect on the CRC when n more bytes
+ * follow it.
+ */
+function makeTables(): Int32Array {
+  const tables = new Int32Array(CRC32C_TABLES_SIZE / 4);
   for (let index = 0; index < 256; index++) {
     let crc = index;
     for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ POLYNOMIAL : crc >>> 1;
-    tables[0]![index] = crc;
+    tables[index] = crc;
   }
-  for (let table = 1; table < count; table++) {
-    for (let index = 0; index < 256; index++) {
-      const before = tables[table - 1]![index]!;
-      tables[table]![index] = tables[0]![before & 255]! ^ (before >>> 8);
-    }
+  for (let index = 256; index < tables.length; index++) {
+    const before = tables[index - 256]!;
+    tables[index] = tables[before & 255]! ^ (before >>> 8);
   }
   return tables;
 }
