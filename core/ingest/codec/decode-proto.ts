@@ -375,7 +375,8 @@ class FastMetadataReader {
       const stop = at + 2 + size;
       if (size >= 0x80 || size < 6 || stop > end) break;
       const isRepeat =
-        slot < pairCache.length && areRangesEqual(this.#view, pairCache[slot]!, at, 2 + size);
+        slot < pairCache.length &&
+        areRangesEqual(this.#view, pairCache[slot]!, this.#view, at, 2 + size);
       if (!isRepeat && !this.#decode(slot, at, stop)) break;
       this.#rows.addSymbolPair(pairCache[slot + 1]!, pairCache[slot + 2]!);
       at = stop;
@@ -396,7 +397,8 @@ class FastMetadataReader {
     // The compared range includes the name's tag and size, and the value's tag.
     const nameSize = nameEnd - at - 1;
     const isSameName =
-      slot < pairCache.length && areRangesEqual(this.#view, pairCache[slot]! + 2, at + 2, nameSize);
+      slot < pairCache.length &&
+      areRangesEqual(this.#view, pairCache[slot]! + 2, this.#view, at + 2, nameSize);
     pairCache[slot] = at;
     if (!isSameName)
       pairCache[slot + 1] = this.#rows.appendName(sharedTextCache.read(body, at + 4, nameEnd));

@@ -54,20 +54,26 @@ function copyEight(source: DataView, start: number, target: DataView, position: 
 }
 
 /** Compares two ranges of the same size, four bytes at a time. */
-export function areRangesEqual(view: DataView, first: number, second: number, bytes: number) {
+export function areRangesEqual(
+  left: DataView,
+  leftStart: number,
+  right: DataView,
+  rightStart: number,
+  bytes: number,
+): boolean {
   // Force integers, as in `copyBytes`.
-  const a = first >>> 0;
-  const b = second >>> 0;
+  const a = leftStart >>> 0;
+  const b = rightStart >>> 0;
   const size = bytes >>> 0;
   if (size < 4) {
     for (let offset = 0; offset < size; offset++)
-      if (view.getUint8(a + offset) !== view.getUint8(b + offset)) return false;
+      if (left.getUint8(a + offset) !== right.getUint8(b + offset)) return false;
     return true;
   }
   for (let offset = 0; offset < size - 4; offset += 4)
-    if (view.getInt32(a + offset, true) !== view.getInt32(b + offset, true)) return false;
+    if (left.getInt32(a + offset, true) !== right.getInt32(b + offset, true)) return false;
   // The last four bytes may overlap those already compared.
-  return view.getInt32(a + size - 4, true) === view.getInt32(b + size - 4, true);
+  return left.getInt32(a + size - 4, true) === right.getInt32(b + size - 4, true);
 }
 
 /**

@@ -9,7 +9,7 @@
  * `times[i]` and the line from `starts[i]` to `ends[i]`.
  */
 
-import { toDataView } from "../../lib/bytes/copy.ts";
+import { areRangesEqual, toDataView } from "../../lib/bytes/copy.ts";
 import { compareTimes, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { Block } from "../../model/block.ts";
 import { getRowPairs, samePairs } from "./deduplicate.ts";
@@ -94,29 +94,10 @@ function isSliceOf(part: Block, whole: Block): boolean {
     const isSame =
       compareTimes(partTimeWords, row, wholeTimeWords, wholeRow) === 0 &&
       whole.ends[wholeRow]! - whole.starts[wholeRow]! === size &&
-      sameBytes(partText, part.starts[row]!, wholeText, whole.starts[wholeRow]!, size) &&
+      areRangesEqual(partText, part.starts[row]!, wholeText, whole.starts[wholeRow]!, size) &&
       (!hasMetadata ||
         samePairs(getRowPairs(part.metadata, row), getRowPairs(whole.metadata, wholeRow)));
     if (!isSame) return false;
   }
   return true;
-}
-
-/** Compares four bytes at a time, and then the remainder. */
-function sameBytes(
-  left: DataView,
-  leftStart: number,
-  right: DataView,
-  rightStart: number,
-  size: number,
-): boolean {
-  let offset = 0;
-  while (
-    offset + 4 <= size &&
-    left.getInt32(leftStart + offset, true) === right.getInt32(rightStart + offset, true)
-  )
-    offset += 4;
-  while (offset < size && left.getUint8(leftStart + offset) === right.getUint8(rightStart + offset))
-    offset++;
-  return offset === size;
 }

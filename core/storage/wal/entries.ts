@@ -254,7 +254,7 @@ export class RowReader {
 
   /** Compares an earlier symbol with the one just passed. Other sizes already differ in the prefix. */
   #isRepeat(earlier: number, start: number): boolean {
-    return areRangesEqual(this.#view, earlier, start, this.#cursor.offset - start);
+    return areRangesEqual(this.#view, earlier, this.#view, start, this.#cursor.offset - start);
   }
 
   #addSymbol(start: number, textSize: number): number {
