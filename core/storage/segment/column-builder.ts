@@ -10,12 +10,12 @@
  */
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { IntList } from "../../lib/bytes/int-list.ts";
+import { Interner } from "../../lib/bytes/interner.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { decodeText, sanitizeText } from "../../logql/stages/decode-text.ts";
 import { unescapeText } from "../../logql/stages/json-unescape.ts";
 import { type Column, FIRST_VALUE, UNKNOWN } from "../../ports/chunk-index.ts";
 import { encodeColumn, NEXT_VALUE } from "./column.ts";
-import { Interner } from "./interner.ts";
 
 /**
  * The forms of a raw value. VERBATIM bytes are stored as they are. UNESCAPED text has no escape

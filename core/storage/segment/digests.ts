@@ -8,11 +8,11 @@
 import { getViews } from "../../lib/bytes/block-views.ts";
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import { TextBuffer } from "../../lib/bytes/text-buffer.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import type { Digests } from "../../model/digests.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { TextBuffer } from "./text-buffer.ts";
 import { blockTimestamps } from "./timestamps.ts";
 
 /**

@@ -2,12 +2,13 @@
  * Rules out many row groups at once, by the ID index of their segment or of an ID summary. It is
  * searched like a row group, but each of its "rows" stands for one of those groups.
  */
+
+import { hashString } from "../../lib/bytes/hash.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { metadataName } from "../../lib/labels/metadata-name.ts";
 import type { Column, IndexAccess, RowMatch, RowSearch, RowSet } from "../../ports/chunk-index.ts";
 import { unknownColumn } from "./column.ts";
 import type { GroupEntry } from "./footer.ts";
-import { hashString } from "./hash.ts";
 import { hasLongId, literalKeys, pairKey, SCHEMES } from "./id-keys.ts";
 import { intersect, newBitmap, union } from "./row-set.ts";
 import { MARKERS } from "./terms.ts";

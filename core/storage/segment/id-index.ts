@@ -7,9 +7,10 @@
  * slot in one of the index's pages, which lists the blocks for that slot. A block's coverage flags
  * say under which schemes it was indexed.
  */
+
+import { hashString } from "../../lib/bytes/hash.ts";
 import type { IndexAccess, RowSet } from "../../ports/chunk-index.ts";
 import type { Footer, GroupEntry } from "./footer.ts";
-import { hashString } from "./hash.ts";
 import { keySlot, literalKeys, pairKey, SCHEMES } from "./id-keys.ts";
 import { findBlocks } from "./id-pages.ts";
 import { addRange, intersect, newBitmap } from "./row-set.ts";

@@ -7,10 +7,10 @@
  * of a search string, in such a way that a line which contains the string is always found.
  */
 import { toDataView } from "../../lib/bytes/copy.ts";
+import { hashGram, mix } from "../../lib/bytes/hash.ts";
 import { IntList } from "../../lib/bytes/int-list.ts";
 import type { Block } from "../../model/block.ts";
 import { ALPHANUMERIC, CLASSES, CONNECTOR, DIGIT } from "./byte-classes.ts";
-import { hashGram, mix } from "./hash.ts";
 import { getLineKernel, LIST_ITEMS } from "./line-kernel.ts";
 
 /**

@@ -5,15 +5,15 @@
  * Incoming names and values are "symbols": indexes into their chunk's string table.
  */
 import { toDataView } from "../../lib/bytes/copy.ts";
+import { hashBytes, hashString } from "../../lib/bytes/hash.ts";
 import { IntList } from "../../lib/bytes/int-list.ts";
+import { TextBuffer } from "../../lib/bytes/text-buffer.ts";
 import { metadataName } from "../../lib/labels/metadata-name.ts";
 import type { Block } from "../../model/block.ts";
 import { ABSENT, type Column, UNKNOWN } from "../../ports/chunk-index.ts";
 import { ColumnBuilder, NO_VALUE, VERBATIM } from "./column-builder.ts";
-import { hashBytes, hashString } from "./hash.ts";
 import type { IdIndexBuilder } from "./id-index-builder.ts";
 import { hasLongId, pairKey } from "./id-keys.ts";
-import { TextBuffer } from "./text-buffer.ts";
 
 /** A metadata name beyond either limit gets no column in its row group. */
 const MAX_NAMES = 512;

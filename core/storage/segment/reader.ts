@@ -3,6 +3,8 @@
  * the footer, which lists the chunks. Each indexed chunk is a range of rows in a row group, whose
  * data is fetched on demand.
  */
+
+import { mix } from "../../lib/bytes/hash.ts";
 import { sumRows } from "../../model/block.ts";
 import type { Digests } from "../../model/digests.ts";
 import { Unavailable } from "../../model/errors.ts";
@@ -12,7 +14,6 @@ import type { SegmentChunkRef } from "./chunk-table.ts";
 import { decodeFooter, type Footer, type GroupEntry, readFooterSize } from "./footer.ts";
 import { GroupReader } from "./group-reader.ts";
 import { describeGroups, GroupSearch } from "./group-search.ts";
-import { mix } from "./hash.ts";
 import { IdIndex } from "./id-index.ts";
 import type { SegmentSource } from "./section-reader.ts";
 import { createDamageError, readExactly, SectionReader } from "./section-reader.ts";

@@ -3,7 +3,7 @@
  * set of fields takes two codes at most: one for the order in which it came first, and an unordered
  * one for all other orders. A logger that prints a hash map therefore has few shapes.
  */
-import { mix } from "./hash.ts";
+import { mix } from "../../lib/bytes/hash.ts";
 
 /** The shape code of a row that has no shape. */
 export const NO_SHAPE_CODE = 0;

@@ -10,9 +10,12 @@
 
 import { hexValue } from "../../lib/bytes/ascii.ts";
 import { growArray, toDataView } from "../../lib/bytes/copy.ts";
+import { mix } from "../../lib/bytes/hash.ts";
 import { IntList } from "../../lib/bytes/int-list.ts";
+import { Interner } from "../../lib/bytes/interner.ts";
 import { release } from "../../lib/bytes/release.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
+import { TextBuffer } from "../../lib/bytes/text-buffer.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { matchesAt } from "../../logql/stages/find-bytes.ts";
 import {
@@ -25,8 +28,6 @@ import {
   SPECIAL,
 } from "./byte-classes.ts";
 import { splitPlanes } from "./byte-planes.ts";
-import { mix } from "./hash.ts";
-import { Interner } from "./interner.ts";
 import {
   ENTRY_SIZE,
   ENTRY_TEXT,
@@ -47,7 +48,6 @@ import {
   PAGE_BYTES,
   type TermSink,
 } from "./terms.ts";
-import { TextBuffer } from "./text-buffer.ts";
 
 /** Budgets, as shares of the line bytes. Every search reads the dictionary, so it must stay small. */
 const DICTIONARY_SHARE = 1 / 32;

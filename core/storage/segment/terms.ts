@@ -4,8 +4,8 @@
  * punctuation in a log line.
  */
 
+import { hashGram, mix } from "../../lib/bytes/hash.ts";
 import { CLASSES, EQUALS, LETTER, SPACE, TERM } from "./byte-classes.ts";
-import { hashGram, mix } from "./hash.ts";
 
 const EQUALS_SIGN = 0x3d;
 

@@ -7,6 +7,7 @@
  * No result depends on another querier: a share that fails or is late is also scanned here.
  */
 
+import { mix } from "../../../lib/bytes/hash.ts";
 import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import { deriveSignal } from "../../../lib/concurrency/scheduler.ts";
 import { waitAtMost } from "../../../lib/concurrency/timeout.ts";
@@ -15,7 +16,6 @@ import type { StreamId } from "../../../model/block.ts";
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import type { StoredSpan } from "../../../ports/log-source.ts";
-import { mix } from "../../../storage/segment/hash.ts";
 import type { PartialResult } from "../operators/partial-aggregate.ts";
 import { encodeMessage } from "../plan/message.ts";
 import type { MetricFragment } from "../plan/physical.ts";

@@ -10,6 +10,7 @@
  */
 
 import { toDataView } from "../../../../lib/bytes/copy.ts";
+import { Interner } from "../../../../lib/bytes/interner.ts";
 import { lowerBound } from "../../../../lib/bytes/lower-bound.ts";
 import type { Steps } from "../../../../lib/concurrency/steps.ts";
 import type { Substitute } from "../../../../logql/stages/compile.ts";
@@ -44,7 +45,6 @@ import {
   type RowGroup,
   readCode,
 } from "../../../../ports/chunk-index.ts";
-import { Interner } from "../../../../storage/segment/interner.ts";
 import { templateMayReadAnything } from "../../plan/label-usage.ts";
 import { describeTextNeed, type MetricConsumer, needsText } from "../../plan/physical.ts";
 import type { RowFilters } from "../../plan/row-filters.ts";

@@ -7,6 +7,7 @@
  */
 
 import { toDataView } from "../../../../lib/bytes/copy.ts";
+import type { Interner } from "../../../../lib/bytes/interner.ts";
 import { lowerBound } from "../../../../lib/bytes/lower-bound.ts";
 import { utf8 } from "../../../../lib/bytes/text.ts";
 import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
@@ -16,7 +17,6 @@ import { decodeText } from "../../../../logql/stages/decode-text.ts";
 import { FAST_PATHS } from "../../../../model/fast-paths.ts";
 import type { Labels } from "../../../../model/labels.ts";
 import { type Column, codeAt, type Timestamps } from "../../../../ports/chunk-index.ts";
-import type { Interner } from "../../../../storage/segment/interner.ts";
 import type { Ranking } from "../../plan/physical.ts";
 import { type LeafRun, NO_ORIGIN } from "../range/leaf.ts";
 import type { ValueCounts } from "../range/value-counts.ts";

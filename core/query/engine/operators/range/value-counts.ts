@@ -3,7 +3,7 @@
  * leaf's state that ../columns/top-values.ts fills and finally turns into series.
  */
 import { growArray } from "../../../../lib/bytes/copy.ts";
-import { Interner } from "../../../../storage/segment/interner.ts";
+import { Interner } from "../../../../lib/bytes/interner.ts";
 import type { ReserveMemory } from "./accumulator.ts";
 import type { PaneShift } from "./packed-series.ts";
 

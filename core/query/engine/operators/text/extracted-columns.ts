@@ -4,8 +4,8 @@
  * A reader that pauses takes a snapshot, since another query may add rows meanwhile.
  */
 import { toDataView } from "../../../../lib/bytes/copy.ts";
+import { Interner } from "../../../../lib/bytes/interner.ts";
 import { type Column, FIRST_VALUE, UNKNOWN } from "../../../../ports/chunk-index.ts";
-import { Interner } from "../../../../storage/segment/interner.ts";
 
 /** The code of a row that has not been extracted, or whose line lacks the field. */
 export const NOT_EXTRACTED = 0;

@@ -1,8 +1,8 @@
 /**
  * A hash table that assigns integer IDs to byte strings, used to build the dictionaries of an index
- * segment.
+ * segment and the symbol table of a chunk.
  */
-import { copyBytes, growArray, toDataView } from "../../lib/bytes/copy.ts";
+import { copyBytes, growArray, toDataView } from "./copy.ts";
 import { hashBytes } from "./hash.ts";
 
 /**

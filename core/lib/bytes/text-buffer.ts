@@ -1,6 +1,7 @@
-/** Converts strings to bytes for the hash functions and dictionaries of index segments. */
-import { growArray, toDataView } from "../../lib/bytes/copy.ts";
-import { encodeInto } from "../../logql/stages/decode-text.ts";
+/** Converts strings to bytes for hashing and interning. */
+import { growArray, toDataView } from "./copy.ts";
+
+const ENCODER = new TextEncoder();
 
 /** A reusable buffer for encoding strings as UTF-8 without allocating. */
 export class TextBuffer {
@@ -21,7 +22,7 @@ export class TextBuffer {
       bytes[index] = code;
       bits |= code;
     }
-    return bits < 0x80 ? text.length : encodeInto(text, bytes);
+    return bits < 0x80 ? text.length : ENCODER.encodeInto(text, bytes).written;
   }
 
   /** Writes `text[start, end)`, which has one character for each byte, to the start of `view`. */
