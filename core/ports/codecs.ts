@@ -1,6 +1,6 @@
 /**
  * The compression port. Each runtime has its own fast codecs, and core/lib/compress has portable
- * fallbacks. A method may return its result directly or as a promise.
+ * fallbacks. Only compression may be asynchronous.
  */
 
 /** The byte that identifies each compression format in a chunk's header. */
@@ -37,7 +37,7 @@ export interface Codecs {
     encoding: Encoding,
     bytes: Uint8Array,
     options: { maxBytes: number; sizeHint?: number },
-  ): Uint8Array | Promise<Uint8Array>;
+  ): Uint8Array;
 
   /**
    * Builds one gzip member incrementally, holding only the current input and the output in memory.

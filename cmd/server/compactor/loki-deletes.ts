@@ -60,7 +60,7 @@ export async function readLokiDeleteRequests(
         const stored = await store.get(key, { failFast: true });
         if (stored === undefined) continue;
         return await withKeysInError(key, async () => {
-          const file = await runtime.codecs.decompress(ENCODINGS.gzip, stored, {
+          const file = runtime.codecs.decompress(ENCODINGS.gzip, stored, {
             maxBytes: MAX_FILE_BYTES,
           });
           return decode(file);

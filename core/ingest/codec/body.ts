@@ -94,7 +94,7 @@ export async function decompressBody(
   maxBytes: number,
 ): Promise<Uint8Array> {
   try {
-    const decompressed = await codecs.decompress(BODY_ENCODINGS[contentEncoding]!, bytes, {
+    const decompressed = codecs.decompress(BODY_ENCODINGS[contentEncoding]!, bytes, {
       maxBytes,
     });
     hold?.(decompressed.length);

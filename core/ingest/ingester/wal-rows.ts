@@ -5,7 +5,7 @@
  */
 
 import { parseLabels } from "../../lib/labels/parse-labels.ts";
-import type { Block, StreamId } from "../../model/block.ts";
+import type { StreamId } from "../../model/block.ts";
 import { type RowRange, rangeOf } from "../../model/row-range.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import { readCheckpoint } from "../../storage/chunk/checkpoint.ts";
@@ -61,7 +61,7 @@ export class WalRows {
       case "series":
         return this.#readSeries(record);
       case "checkpoint":
-        return await this.#readCheckpoint(record);
+        return this.#readCheckpoint(record);
       case "entries":
         return this.#readEntries(record);
     }
@@ -92,12 +92,11 @@ export class WalRows {
     return [];
   }
 
-  async #readCheckpoint(record: CheckpointSeries): Promise<LoggedRows[]> {
+  #readCheckpoint(record: CheckpointSeries): LoggedRows[] {
     const { tenant, labels, fingerprint, entryCount } = record;
     const stream = { labels, fingerprint, counter: Number(entryCount), hasSeriesRecord: false };
     this.#byFingerprint.set(`${tenant} ${fingerprint}`, stream);
-    const blocks: Block[] = [];
-    for (const chunk of record.chunks) blocks.push(...(await readCheckpoint(chunk, this.#codecs)));
+    const blocks = record.chunks.flatMap((chunk) => readCheckpoint(chunk, this.#codecs));
     return blocks.map((rows) => ({ stream, rows: rangeOf({ rows }) }));
   }
 

@@ -19,11 +19,7 @@ export interface Codec {
    * The input is never empty. `maxBytes` limits the output size in bytes, and `sizeHint` estimates
    * it.
    */
-  decompress(
-    bytes: Uint8Array,
-    maxBytes: number,
-    sizeHint?: number,
-  ): Uint8Array | Promise<Uint8Array>;
+  decompress(bytes: Uint8Array, maxBytes: number, sizeHint?: number): Uint8Array;
 }
 
 const BUILTIN_CODECS = {

@@ -7,7 +7,7 @@
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import type { Block } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
-import type { Codecs } from "../../ports/codecs.ts";
+import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
 import { readBlock, readSymbols, readTable } from "./decode.ts";
 import { splitRows } from "./decode-rows.ts";
 import { HEAD_WITH_METADATA, LAST_ORDERED_HEAD_FORMAT } from "./layout.ts";
@@ -20,14 +20,10 @@ export interface ChunkCheckpoint {
 }
 
 /** Returns the rows of the cut blocks, and then those of the head. */
-export async function readCheckpoint(
-  { data, head }: ChunkCheckpoint,
-  codecs: Codecs,
-): Promise<Block[]> {
+export function readCheckpoint({ data, head }: ChunkCheckpoint, codecs: Codecs): Block[] {
   const table = readTable(data);
-  const symbols = await readSymbols(data, table, codecs, { plain: true });
-  const blocks: Block[] = [];
-  for (const meta of table.blocks) blocks.push(await readBlock(data, table, meta, symbols, codecs));
+  const symbols = readSymbols(data, { ...table, encoding: ENCODINGS.none }, codecs);
+  const blocks = table.blocks.map((meta) => readBlock(data, table, meta, symbols, codecs));
   return blocks.concat(decodeHead(head, symbols) ?? []);
 }
 

@@ -81,32 +81,26 @@ export function readTable(chunk: Uint8Array): ChunkTable {
 
 /**
  * Reads the symbol table: the names and values of the chunk's structured metadata. It is empty in
- * formats 1 to 3. Set `plain` for a chunk from a checkpoint, whose symbols are uncompressed.
+ * formats 1 to 3.
  */
 export function readSymbols(
   chunk: Uint8Array,
   table: ChunkTable,
   codecs: Codecs,
-  options: { plain?: boolean } = {},
-): readonly string[] | Promise<readonly string[]> {
-  if (table.symbols === undefined) return [];
-  const { count, compressed } = readCompressedSymbols(chunk, table.symbols);
-  const encoding = options.plain ? ENCODINGS.none : table.encoding;
-  const text = codecs.decompress(encoding, compressed, { maxBytes: MAX_SYMBOL_BYTES });
-  return text instanceof Promise
-    ? text.then((bytes) => decodeSymbols(bytes, count))
-    : decodeSymbols(text, count);
+): readonly string[] {
+  const { bytes, count } = readEncodedSymbols(chunk, table, codecs);
+  return decodeSymbols(bytes, count);
 }
 
 /** Like `readSymbols`, but leaves the strings encoded. */
-export async function readEncodedSymbols(
+export function readEncodedSymbols(
   chunk: Uint8Array,
   table: ChunkTable,
   codecs: Codecs,
-): Promise<{ bytes: Uint8Array; count: number }> {
+): { bytes: Uint8Array; count: number } {
   if (table.symbols === undefined) return { bytes: new Uint8Array(0), count: 0 };
   const { count, compressed } = readCompressedSymbols(chunk, table.symbols);
-  const bytes = await codecs.decompress(table.encoding, compressed, { maxBytes: MAX_SYMBOL_BYTES });
+  const bytes = codecs.decompress(table.encoding, compressed, { maxBytes: MAX_SYMBOL_BYTES });
   return { bytes, count };
 }
 
@@ -129,13 +123,15 @@ export function readBlock(
   meta: BlockMeta,
   symbols: readonly string[] | undefined,
   codecs: BlockCodecs,
-): Block | Promise<Block> {
-  const { format, encoding } = table;
-  const compressed = blockBytes(chunk, table, meta);
-  const block = decodeBlock(compressed, meta, { format, encoding, symbols, codecs });
-  return block instanceof Promise
-    ? block.then((rows) => checkTimeBounds(rows, meta))
-    : checkTimeBounds(block, meta);
+): Block {
+  const text = codecs.decompress(table.encoding, blockBytes(chunk, table, meta), {
+    maxBytes: maxDecodedSize(meta),
+    sizeHint: meta.uncompressedSize + ROW_OVERHEAD * meta.rows,
+  });
+  const tail = table.format >= 4 ? "sized-pairs" : "none";
+  const all = { text, rows: meta.rows };
+  const filtered = codecs.prefilter?.(all, tail) ?? all;
+  return checkTimeBounds(splitRows(filtered.text, { maxRows: filtered.rows, tail, symbols }), meta);
 }
 
 /**
@@ -148,31 +144,6 @@ function checkTimeBounds(block: Block, { offset, minTime, maxTime }: BlockMeta):
   throw new Corrupt(
     `block at ${offset} has times ${times[0]} to ${times[rows - 1]}, its meta ${minTime} to ${maxTime}`,
   );
-}
-
-/** Like `readBlock`, for compressed bytes that are already verified. */
-export function decodeBlock(
-  compressed: Uint8Array,
-  meta: Pick<BlockMeta, "rows" | "uncompressedSize">,
-  options: {
-    format: number;
-    encoding: Encoding;
-    symbols: readonly string[] | undefined;
-    codecs: BlockCodecs;
-  },
-): Block | Promise<Block> {
-  const { format, encoding, symbols, codecs } = options;
-  const text = codecs.decompress(encoding, compressed, {
-    maxBytes: maxDecodedSize(meta),
-    sizeHint: meta.uncompressedSize + ROW_OVERHEAD * meta.rows,
-  });
-  const tail = format >= 4 ? "sized-pairs" : "none";
-  const split = (bytes: Uint8Array) => {
-    const all = { text: bytes, rows: meta.rows };
-    const filtered = codecs.prefilter?.(all, tail) ?? all;
-    return splitRows(filtered.text, { maxRows: filtered.rows, tail, symbols });
-  };
-  return text instanceof Promise ? text.then(split) : split(text);
 }
 
 /**
@@ -200,10 +171,7 @@ const ROW_OVERHEAD = 12;
  * Returns the number of bytes to which a block may decompress. It is a generous bound that allows
  * for the widest encoding of every timestamp, length and symbol index.
  */
-export function maxDecodedSize({
-  rows,
-  uncompressedSize,
-}: Pick<BlockMeta, "rows" | "uncompressedSize">): number {
+export function maxDecodedSize({ rows, uncompressedSize }: BlockMeta): number {
   const worstCaseSize = 25 * rows + 3 * uncompressedSize;
   return Math.min(Math.max(worstCaseSize, MIN_BLOCK_BYTES_LIMIT), MAX_BLOCK_BYTES_LIMIT);
 }

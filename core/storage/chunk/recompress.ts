@@ -3,21 +3,19 @@
  * are preserved, and the output is verified against the input.
  */
 import { bytesEqual } from "../../lib/bytes/equal.ts";
+import { decodeSymbols } from "../../lib/bytes/symbols.ts";
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import { assert } from "../../model/errors.ts";
 import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
 import {
-  type BlockMeta,
   blockBytes,
   type ChunkTable,
   maxDecodedSize,
   readBlock,
-  readCompressedSymbols,
-  readSymbols,
+  readEncodedSymbols,
   readTable,
 } from "./decode.ts";
 import { type CompressedBlock, writeChunk } from "./encode.ts";
-import { MAX_SYMBOL_BYTES } from "./layout.ts";
 
 const HIGH_COMPRESSION = { hard: true } as const;
 /** A block counts as recompressed if it has at most this fraction of its size at the default level. */
@@ -34,15 +32,18 @@ export async function recompressChunk(
 ): Promise<Uint8Array | undefined> {
   const table = readTable(chunk);
   if (table.format < 3 || (await isRecompressed(chunk, table, codecs))) return undefined;
+  const { bytes, count } = readEncodedSymbols(chunk, table, codecs);
   // The encoding byte has no checksum, so it is verified by decoding the rows.
-  const decodedSymbols = await readSymbols(chunk, table, codecs);
+  const decodedSymbols = decodeSymbols(bytes, count);
   const blocks: CompressedBlock[] = [];
   for (const meta of table.blocks) {
     await pacer.step();
-    await readBlock(chunk, table, meta, decodedSymbols, codecs);
-    blocks.push(await recompressBlock(chunk, table, meta, codecs));
+    readBlock(chunk, table, meta, decodedSymbols, codecs);
+    const stored = blockBytes(chunk, table, meta);
+    const text = codecs.decompress(table.encoding, stored, { maxBytes: maxDecodedSize(meta) });
+    blocks.push({ ...meta, compressed: await compressVerified(text, codecs) });
   }
-  const symbols = await recompressSymbols(chunk, table, codecs);
+  const symbols = { count, compressed: await compressVerified(bytes, codecs) };
   const format = table.format >= 4 ? 4 : 3;
   return writeChunk({ format, encoding: ENCODINGS.zstd, symbols, blocks });
 }
@@ -59,39 +60,14 @@ async function isRecompressed(
   const [meta] = table.blocks;
   if (meta === undefined || table.encoding !== ENCODINGS.zstd) return false;
   const stored = blockBytes(chunk, table, meta);
-  const text = await codecs.decompress(table.encoding, stored, { maxBytes: maxDecodedSize(meta) });
+  const text = codecs.decompress(table.encoding, stored, { maxBytes: maxDecodedSize(meta) });
   const atDefaultLevel = await codecs.compress(table.encoding, text);
   return stored.length <= RECOMPRESSED_SIZE_RATIO * atDefaultLevel.length;
 }
 
-async function recompressBlock(
-  chunk: Uint8Array,
-  table: ChunkTable,
-  meta: BlockMeta,
-  codecs: Codecs,
-): Promise<CompressedBlock> {
-  const maxBytes = maxDecodedSize(meta);
-  const compressed = await recompress(blockBytes(chunk, table, meta), { table, maxBytes, codecs });
-  const { rows, minTime, maxTime, uncompressedSize } = meta;
-  return { rows, minTime, maxTime, uncompressedSize, compressed };
-}
-
-async function recompressSymbols(chunk: Uint8Array, table: ChunkTable, codecs: Codecs) {
-  if (table.symbols === undefined) return { count: 0, compressed: new Uint8Array(0) };
-  const { count, compressed } = readCompressedSymbols(chunk, table.symbols);
-  const maxBytes = MAX_SYMBOL_BYTES;
-  return { count, compressed: await recompress(compressed, { table, maxBytes, codecs }) };
-}
-
-async function recompress(
-  bytes: Uint8Array,
-  { table, maxBytes, codecs }: { table: ChunkTable; maxBytes: number; codecs: Codecs },
-): Promise<Uint8Array> {
-  const text = await codecs.decompress(table.encoding, bytes, { maxBytes });
+async function compressVerified(text: Uint8Array, codecs: Codecs): Promise<Uint8Array> {
   const compressed = await codecs.compress(ENCODINGS.zstd, text, HIGH_COMPRESSION);
-  const roundTripped = await codecs.decompress(ENCODINGS.zstd, compressed, {
-    maxBytes: text.length,
-  });
+  const roundTripped = codecs.decompress(ENCODINGS.zstd, compressed, { maxBytes: text.length });
   assert(bytesEqual(text, roundTripped), "recompressed data differs from the original");
   return compressed;
 }

@@ -39,8 +39,8 @@ export class BlockReader {
 
   async read(meta: BlockMeta): Promise<Block> {
     if (this.#last?.meta === meta) return this.#last.block;
-    this.#symbols ??= await readSymbols(this.#chunk, this.table, this.#codecs);
-    const block = await readBlock(this.#chunk, this.table, meta, this.#symbols, this.#codecs);
+    this.#symbols ??= readSymbols(this.#chunk, this.table, this.#codecs);
+    const block = readBlock(this.#chunk, this.table, meta, this.#symbols, this.#codecs);
     this.#last = { meta, block };
     return block;
   }

@@ -32,10 +32,10 @@ export interface EncodeOptions {
 /** Decodes all blocks of a chunk. Throws Corrupt. */
 export async function decodeChunk(object: ChunkObject, codecs: Codecs): Promise<DecodedChunk> {
   const table = readTable(object.chunk);
-  const symbols = await readSymbols(object.chunk, table, codecs);
+  const symbols = readSymbols(object.chunk, table, codecs);
   const blocks: Block[] = [];
   for (const meta of table.blocks)
-    blocks.push(await readBlock(object.chunk, table, meta, symbols, codecs));
+    blocks.push(readBlock(object.chunk, table, meta, symbols, codecs));
   return { object, table, blocks };
 }
 

@@ -33,7 +33,7 @@ export interface OpenChunk extends ChunkObject {
 export async function openChunk(bytes: Uint8Array, codecs: Codecs): Promise<OpenChunk> {
   const object = openObject(bytes);
   const table = readTable(object.chunk);
-  const symbols = await readSymbols(object.chunk, table, codecs);
+  const symbols = readSymbols(object.chunk, table, codecs);
   const symbolBytes = symbols.reduce((sum, symbol) => sum + utf8Size(symbol), 0);
   return { ...object, checksum: crc32c(bytes), table, symbols, symbolBytes };
 }
@@ -44,8 +44,7 @@ export async function openBlock(
   meta: BlockMeta,
   codecs: Codecs,
 ): Promise<Block> {
-  const read = readBlock(chunk, table, meta, symbols, codecs);
-  const block = read instanceof Promise ? await read : read;
+  const block = readBlock(chunk, table, meta, symbols, codecs);
   // Rows before 1970 are counted but not stored, so the size is comparable only if all rows are
   // present.
   const size = measureBlock(block);

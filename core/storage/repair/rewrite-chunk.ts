@@ -53,11 +53,11 @@ export async function rewriteObject(
   if (matching.length === 0) return { kind: "unchanged" };
 
   const table = readTable(object.chunk);
-  const symbols = await readSymbols(object.chunk, table, codecs);
+  const symbols = readSymbols(object.chunk, table, codecs);
   const counts: DeleteCounts = new Map();
   const builder = startCopy(table, codecs);
   for (const meta of table.blocks) {
-    const block = await readBlock(object.chunk, table, meta, symbols, codecs);
+    const block = readBlock(object.chunk, table, meta, symbols, codecs);
     builder.appendBlock(deletes.apply(block, counts));
   }
   if (builder.rows === 0) return { kind: "emptied", counts };
@@ -84,8 +84,8 @@ export async function findMatchingDeletes(
       (deletes) => !matching.has(deletes) && deletes.touches(meta.minTime, meta.maxTime),
     );
     if (undecided.length === 0) continue;
-    symbols ??= await readSymbols(chunk, table, codecs);
-    const block = await readBlock(chunk, table, meta, symbols, codecs);
+    symbols ??= readSymbols(chunk, table, codecs);
+    const block = readBlock(chunk, table, meta, symbols, codecs);
     for (const deletes of undecided)
       if (deletes.apply(block).rows < block.rows) matching.add(deletes);
   }

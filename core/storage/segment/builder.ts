@@ -230,12 +230,12 @@ async function decodeChunk(
   maxBytes: number,
 ): Promise<DecodedChunk | undefined> {
   const table = readTable(chunk);
-  const symbols = await readSymbols(chunk, table, codecs);
+  const symbols = readSymbols(chunk, table, codecs);
   const blocks: Block[] = [];
   let bytes = symbols.reduce((sum, symbol) => sum + symbol.length, 0);
   let rows = 0;
   for (const meta of table.blocks) {
-    const block = await readBlock(chunk, table, meta, symbols, codecs);
+    const block = readBlock(chunk, table, meta, symbols, codecs);
     // Decoding reordered these rows. Queries locate rows by stored position, so the chunk cannot be
     // indexed.
     if (block.scattered) return undefined;

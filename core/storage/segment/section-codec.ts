@@ -54,11 +54,10 @@ export async function decodeParts(section: Uint8Array, codecs: Codecs): Promise<
     const packedSize = Math.ceil((size * symbolBits(alphabet)) / 8);
     const encoding = cursor.u8() as Encoding;
     const stored = cursor.take(cursor.uvarint());
-    const result =
+    const packed =
       encoding === ENCODINGS.none
         ? new Uint8Array(stored)
         : codecs.decompress(encoding, stored, { maxBytes: packedSize, sizeHint: packedSize });
-    const packed = result instanceof Promise ? await result : result;
     if (packed.length !== packedSize)
       throw new Corrupt(`part has ${packed.length} of ${packedSize} bytes`);
     parts.push(alphabet.length === 0 ? packed : unpack(packed, alphabet, size));

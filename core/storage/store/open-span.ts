@@ -132,12 +132,11 @@ function createBlockDecoder(
     readOptions?: BlockReadOptions,
   ): Promise<Block> => {
     const rowCodecs = rows === "all" ? blockCodecs : withRowSelection(codecs, rows, chunk);
-    if (readOptions?.skipsMetadata)
-      return await readBlock(chunk, table, meta, undefined, rowCodecs);
+    if (readOptions?.skipsMetadata) return readBlock(chunk, table, meta, undefined, rowCodecs);
     if (symbols !== undefined && rows === "all")
-      return await readBlock(chunk, table, meta, symbols, rowCodecs);
+      return readBlock(chunk, table, meta, symbols, rowCodecs);
     encodedSymbols ??= readEncodedSymbols(chunk, table, codecs);
-    const { bytes, count } = await encodedSymbols;
+    const { bytes, count } = encodedSymbols;
     // A scan that skips the first block may read few of them, until it has shown otherwise.
     const skipsBlocks =
       selection !== undefined || getSymbol !== undefined || meta !== table.blocks[0];
@@ -146,12 +145,12 @@ function createBlockDecoder(
     if (isSparse(rows, meta) || isFew) {
       getSymbol ??= createSymbolLookup(bytes, count);
       // The block is read with an empty symbol table, and then gets only the symbols that it uses.
-      return compactSymbols(await readBlock(chunk, table, meta, [], rowCodecs), getSymbol);
+      return compactSymbols(readBlock(chunk, table, meta, [], rowCodecs), getSymbol);
     }
     symbols ??= decodeSymbols(bytes, count);
     // Further whole blocks need only the strings, so the bytes can be freed.
     if (selection === undefined) encodedSymbols = undefined;
-    return await readBlock(chunk, table, meta, symbols, rowCodecs);
+    return readBlock(chunk, table, meta, symbols, rowCodecs);
   };
 }
 

@@ -47,7 +47,7 @@ export function serveLastingStreams(handlers: RpcHandlers, deps: LastingServerDe
           const { unary } = findHandler(handlers, header.path, "unary");
           const isCompressed = header.encoding !== ENCODINGS.none;
           response = await unary(
-            isCompressed ? await decompress(request, header, deps) : request,
+            isCompressed ? decompress(request, header, deps) : request,
             context,
           );
         } else {
@@ -98,18 +98,18 @@ async function readUntilCall(
   }
 }
 
-async function decompress(
+function decompress(
   request: Uint8Array,
   { encoding, requestBytes: maxBytes }: CallHeader,
   { codecs, maxRequestBytes }: LastingServerDeps,
-): Promise<Uint8Array> {
+): Uint8Array {
   if (maxBytes > maxRequestBytes) {
     throw new RpcFailure(
       RPC_CODES.resourceExhausted,
       `Received message larger than max (${maxBytes} vs ${maxRequestBytes})`,
     );
   }
-  return await codecs.decompress(encoding as Encoding, request, { maxBytes, sizeHint: maxBytes });
+  return codecs.decompress(encoding as Encoding, request, { maxBytes, sizeHint: maxBytes });
 }
 
 /** Holds at most two unread requests, so that further ones stay in the transport. */

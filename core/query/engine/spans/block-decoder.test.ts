@@ -6,13 +6,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
 import { blockToRows, rowsToBlock, type TestRow } from "../../../../fixtures/chunk/rows.ts";
-import { decodeSymbols } from "../../../lib/bytes/symbols.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { parseQuery } from "../../../logql/syntax/parse.ts";
 import { Corrupt } from "../../../model/errors.ts";
 import { ENCODINGS } from "../../../ports/codecs.ts";
 import { BlockWriter } from "../../../storage/chunk/block-writer.ts";
-import { decodeBlock } from "../../../storage/chunk/decode.ts";
+import { readBlock, readSymbols, readTable } from "../../../storage/chunk/decode.ts";
+import { writeChunk } from "../../../storage/chunk/encode.ts";
 import type { WrittenFormat } from "../../../storage/chunk/layout.ts";
 import { SymbolTable } from "../../../storage/chunk/symbol-table.ts";
 import { planLogScan } from "../plan/physical.ts";
@@ -33,18 +33,22 @@ function createReader(needles: readonly LiteralSet[], format: WrittenFormat = 4)
     const input = rowsToBlock(rows.toSorted(([a], [b]) => Number(a - b)));
     for (let row = 0; row < rows.length; row++) head.append(input, row);
     const payload = head.payload();
-    const meta = { rows: head.rows, uncompressedSize: head.size };
-    const options = {
+    const written = {
+      rows: head.rows,
+      uncompressedSize: head.size,
+      minTime: input.times[0] ?? 0n,
+      maxTime: input.times.at(-1) ?? 0n,
+      compressed: payload.subarray(0, payload.length - missingBytes),
+    };
+    const chunk = writeChunk({
       format,
       encoding: ENCODINGS.none,
-      symbols: decodeSymbols(symbols.encode(), symbols.count),
-      codecs,
-    };
-    const block = await decodeBlock(
-      payload.subarray(0, payload.length - missingBytes),
-      meta,
-      options,
-    );
+      symbols: { count: symbols.count, compressed: symbols.encode() },
+      blocks: [written],
+    });
+    const table = readTable(chunk);
+    const texts = readSymbols(chunk, table, portableCodecs);
+    const block = readBlock(chunk, table, table.blocks[0]!, texts, codecs);
     return {
       original: blockToRows(format === 4 ? input : { ...input, metadata: undefined! }),
       decoded: blockToRows(block),

@@ -45,8 +45,7 @@ export class BlockDecoder {
       ...codecs,
       decompress: (encoding, bytes, options) => {
         const text = codecs.decompress(encoding, bytes, options);
-        if (!(text instanceof Promise) && text.buffer !== bytes.buffer)
-          this.#ownedBuffers.add(text);
+        if (text.buffer !== bytes.buffer) this.#ownedBuffers.add(text);
         return text;
       },
       prefilter: (allRows, tail) => {

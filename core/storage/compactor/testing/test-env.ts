@@ -195,7 +195,7 @@ export class CompactorTestEnv {
       const { labels, chunk } = openObject(bytes);
       const table = readTable(chunk);
       for (const meta of table.blocks) {
-        const block = await readBlock(chunk, table, meta, [], CODECS);
+        const block = readBlock(chunk, table, meta, [], CODECS);
         for (let row = 0; row < block.rows; row++) {
           const text = new TextDecoder().decode(
             block.text.subarray(block.starts[row], block.ends[row]),

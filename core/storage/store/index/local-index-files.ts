@@ -65,7 +65,7 @@ export class LocalIndexFiles {
       ? `multitenant/${table}/${name}`
       : `${table}/${Math.floor(file.timeMs / 1000)}`;
     try {
-      const bytes = await codecs.decompress(ENCODINGS.gzip, gzipped, { maxBytes: MAX_INDEX_SIZE });
+      const bytes = codecs.decompress(ENCODINGS.gzip, gzipped, { maxBytes: MAX_INDEX_SIZE });
       await keepCopy(folder, key, bytes, clock);
     } catch (err) {
       logger.log("warn", "failed to keep a local copy of an index file", { file: key, err });

@@ -81,7 +81,7 @@ export async function fetchStoredIndex<Spilled extends ScratchBuffer = never>(
     return { bytes: await gunzipInto(spill.createBuffer(), readPieces(stored), signal), stored };
   if (expectedBytes <= MAX_PLAUSIBLE_RATIO * stored.length)
     await deps.beforeDecompress?.(expectedBytes);
-  const bytes = await codecs.decompress(ENCODINGS.gzip, stored, { maxBytes: MAX_INDEX_SIZE });
+  const bytes = codecs.decompress(ENCODINGS.gzip, stored, { maxBytes: MAX_INDEX_SIZE });
   return { bytes, stored };
 }
 
@@ -176,7 +176,7 @@ async function fetchBolt(
   if (!key.endsWith(GZIP_SUFFIX)) return await read(readAll);
   const isLarge = stored.length >= RANGE_BYTES || readGzipSize(stored) > MAX_IN_MEMORY_BYTES;
   if (isLarge) return await read(() => gunzipStream(readAll()));
-  const whole = await codecs.decompress(ENCODINGS.gzip, stored, { maxBytes: MAX_IN_MEMORY_BYTES });
+  const whole = codecs.decompress(ENCODINGS.gzip, stored, { maxBytes: MAX_IN_MEMORY_BYTES });
   return await read(() => [whole]);
 }
 
