@@ -37,8 +37,6 @@ export interface IngestersOptions extends CompleteReadsDeps {
   readonly schema?: Schema;
   /** The target size of one fetch (slice) of lines from the ingesters. */
   readonly sliceBytes?: number;
-  /** The query plan version. If it is omitted, no part of a query is pushed down to ingesters. */
-  readonly release?: string | undefined;
   /** `query_ingesters_within`. Without it, ingesters are always called. */
   readonly withinMs?: number;
 }
@@ -81,12 +79,11 @@ export class IngestersSource implements LogSource {
     select: Select,
     hints: ReadHints = {},
   ): Promise<RecentRead & { readonly ignoresPasses?: boolean }> {
-    const { clock, release, schema = [], sliceBytes = SLICE_BYTES } = this.#options;
+    const { clock, schema = [], sliceBytes = SLICE_BYTES } = this.#options;
     const shared = {
       select,
       hints,
       clock,
-      release,
       schema,
       sliceBytes,
       streamCache: this.#streamCache,

@@ -19,6 +19,7 @@ import {
 import { FAST_PATHS } from "../../model/fast-paths.ts";
 import { FlushedChunks } from "../../model/flushed-chunks.ts";
 import type { StreamSpans } from "../../ports/log-source.ts";
+import { PLAN_VERSION } from "../engine/plan/message.ts";
 import { confirmCopies } from "./choose-copies.ts";
 import type {
   CompleteRead,
@@ -62,12 +63,12 @@ export class SnapshotReader {
 
   /** Returns undefined unless snapshots give a complete result. The plain way then takes over. */
   async read(read: Read): Promise<RecentRead | undefined> {
-    const { select, hints, release } = read;
+    const { select, hints } = read;
     const { signal } = select;
     // Only these readers abort their signal when they are done, which ends the snapshots.
     const isScan =
       hints.page !== undefined || hints.listsOnly || hints.byStream || hints.allowsPushdown;
-    if (!isScan || signal === undefined || release === undefined) return undefined;
+    if (!isScan || signal === undefined) return undefined;
     if (!FAST_PATHS.snapshots.isEnabled) return undefined;
     const first = await this.#attempt(read, signal);
     if (first !== BUSY) return first;
@@ -127,14 +128,14 @@ export class SnapshotReader {
   }
 
   async #readSnapshots(read: Read, lease: AbortSignal) {
-    const { select, hints, release, clock, sliceBytes } = read;
+    const { select, hints, clock, sliceBytes } = read;
     const { from, through, shards = [], memory, pass } = select;
     const { ring } = this.#deps;
     const copySets = countCopySets(this.#deps);
     const minUnlisted = Math.max(1, FAST_PATHS.unlistedStreams.thresholds.minStreams);
     const { onUnlisted } = hints;
     const opening = {
-      release: release!,
+      release: PLAN_VERSION,
       selector: buildLogQuery(select, hints),
       log: hints.encodedPipeline?.() ?? new Uint8Array(),
       isBackward: hints.page?.direction === "backward",

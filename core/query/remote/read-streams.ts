@@ -37,6 +37,7 @@ import { mergeReplicas, trimBlockText } from "../../storage/chunk/replicas.ts";
 import { sortedByTime } from "../../storage/chunk/sort.ts";
 import { LISTING_MS } from "../../storage/store/index/listings.ts";
 import { toBlockHandle } from "../../storage/store/open-span.ts";
+import { PLAN_VERSION } from "../engine/plan/message.ts";
 import type { ReplicaAccess } from "./complete-reads.ts";
 import { decodeResponseStreams } from "./response-streams.ts";
 import { planSlices, type SliceBounds } from "./slice-planner.ts";
@@ -64,8 +65,6 @@ export interface IngesterRead extends ReplicaAccess {
   /** The streams seen so far, so that equal labels map to the same object. */
   readonly streamCache: StreamCache;
   readonly clock: Clock;
-  /** The query plan version. Without it, no part of a query is sent to ingesters. */
-  readonly release: string | undefined;
   readonly hints: ReadHints;
   /** The target size of a slice, summed over all replicas. */
   readonly sliceBytes: number;
@@ -79,7 +78,7 @@ type LinesByStream = Map<string, StreamBlock>;
 type FetchLines = (bounds: SliceBounds) => Promise<LinesByStream>;
 
 export async function readStreams(read: IngesterRead): Promise<StreamSpans[]> {
-  const { select, hints, sliceBytes, permits, release } = read;
+  const { select, hints, sliceBytes, permits } = read;
   const fetchAll = async (maxBytes?: number) => {
     const lines = reserveLines(await fetchLines(read, select, maxBytes), select);
     return Array.from(lines.values(), wrapFetchedLines);
@@ -91,9 +90,8 @@ export async function readStreams(read: IngesterRead): Promise<StreamSpans[]> {
   if (bytes <= SMALL_FETCH_FRACTION * sliceBytes) return await fetchAll();
   if (bytes <= sliceBytes) return await permits.run(fetchAll, select.signal);
   try {
-    // A filter may match only a few lines, so try a single size-limited fetch first. The pipeline
-    // itself can be sent only if `release`, the plan version, is set.
-    const isFiltered = hints.literals?.length || (release && hints.encodedPipeline);
+    // A filter may match only a few lines, so try a single size-limited fetch first.
+    const isFiltered = hints.literals?.length || hints.encodedPipeline;
     if (isFiltered) return await fetchAll(SMALL_FETCH_FRACTION * sliceBytes);
   } catch (error) {
     if (error !== TOO_MANY_LINES) throw error;
@@ -251,15 +249,15 @@ async function fetchLines(
   bounds: SliceBounds,
   maxBytes = Infinity,
 ): Promise<LinesByStream> {
-  const { select, hints, release, quorum, streamCache } = read;
-  const log = release === undefined ? undefined : hints.encodedPipeline?.();
+  const { select, hints, quorum, streamCache } = read;
+  const log = hints.encodedPipeline?.();
   const request = QUERIER.query.request.encode({
     selector: buildLogQuery(bounds, hints),
     start: bounds.from,
     end: bounds.through,
     limit: ALL_ENTRIES,
     direction: DIRECTIONS.forward,
-    reader: log && { release: release!, log },
+    reader: log && { release: PLAN_VERSION, log },
   });
   const replicas = await quorum.call(async (peer, options) => {
     const blocks = new Map<StreamId, Block[]>();

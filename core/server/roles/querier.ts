@@ -4,7 +4,6 @@ import { INGESTER_TENANTS } from "../../cluster/rpc/methods.ts";
 import { Quorum } from "../../cluster/rpc/quorum.ts";
 import type { Config } from "../../config/config.ts";
 import { type LogSource, wrapSource } from "../../ports/log-source.ts";
-import { PLAN_VERSION } from "../../query/engine/plan/message.ts";
 import { Querier } from "../../query/engine/querier.ts";
 import type { FetchBounds } from "../../query/engine/spans/prefetch.ts";
 import { FETCH_BOUNDS } from "../../query/engine/spans/prefetch.ts";
@@ -99,7 +98,6 @@ function createQuerySources(
     replication: rings.config("ingester").lookup,
     indexes: listIndexPeriods(buckets),
     expireListings: () => buckets.expireListings(),
-    release: PLAN_VERSION,
     withinMs: config.ms("querier.query_ingesters_within"),
     sliceBytes: chooseSliceBytes(memory.holder("queries").maxBytes),
   });

@@ -26,6 +26,7 @@ import type { RpcPeer } from "../../../ports/rpc.ts";
 import { inlineWorkers } from "../../../ports/workers.ts";
 import { runTask } from "../../../query/engine/exchange/run-task.ts";
 import type { TaskWorkers } from "../../../query/engine/exchange/tasks.ts";
+import { PLAN_VERSION } from "../../../query/engine/plan/message.ts";
 import { IngestersSource } from "../../../query/remote/ingesters-source.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { type LinkState, SimRpc } from "../../../sim/rpc.ts";
@@ -46,7 +47,7 @@ export const SCHEMA_V13: Schema = [
 ];
 
 /** The querier's version. Only an ingester of the same version evaluates parts of its queries. */
-export const RELEASE = "1.2.3";
+export const RELEASE = PLAN_VERSION;
 
 export interface TestOptions {
   readonly now?: bigint;
@@ -140,7 +141,6 @@ export class TestIngesters {
       clock,
       replication: settings,
       expireListings: () => {},
-      release: RELEASE,
       withinMs: options.withinMs ?? 0,
       ...(options.flushedToBolt && { schema: [{ ...SCHEMA_V13[0]!, store: "boltdb-shipper" }] }),
       ...(sliceBytes !== undefined && { sliceBytes }),
