@@ -2,10 +2,10 @@
  * The names and help texts of the agent's metrics. Metrics that promtail also has keep the same
  * names and labels, so that existing dashboards and alerts work.
  */
-import type { FamilyInfo, Kind } from "../server/telemetry/metric-family.ts";
+import { defineFamilies, type FamilyInfo, NO_SERIES } from "../server/telemetry/metric-family.ts";
 
-const HELP: Readonly<Record<Kind, Readonly<Record<string, string>>>> = {
-  counter: {
+export const AGENT_FAMILIES: ReadonlyMap<string, FamilyInfo> = new Map([
+  ...defineFamilies("counter", NO_SERIES, {
     promtail_read_lines_total: "Lines read from a file.",
     promtail_targets_failed_total: "Targets and files that are not read, by reason.",
     promtail_encoded_bytes_total: "Compressed bytes encoded for sending.",
@@ -30,8 +30,8 @@ const HELP: Readonly<Record<Kind, Readonly<Record<string, string>>>> = {
     lokits_agent_stage_failures_total: "Lines for which a stage failed and was skipped.",
     logentry_dropped_lines_total: "Lines that a stage or a limit dropped, by reason.",
     logentry_dropped_lines_by_label_total: "Lines that a limit stage dropped, by label.",
-  },
-  gauge: {
+  }),
+  ...defineFamilies("gauge", NO_SERIES, {
     promtail_build_info: "Always 1; the label has the version of lokits.",
     promtail_files_active_total: "Active files.",
     promtail_targets_active_total: "Active file targets.",
@@ -40,14 +40,8 @@ const HELP: Readonly<Record<Kind, Readonly<Record<string, string>>>> = {
     lokits_agent_queue_bytes: "Bytes in the queue on disk.",
     lokits_agent_deferred_bytes: "Bytes deferred on disk after a 429 response.",
     lokits_agent_queue_limit_bytes: "Queue size in bytes at which reading pauses.",
-  },
-  histogram: { promtail_request_duration_seconds: "Push duration, by status code." },
-};
-
-export const AGENT_FAMILIES: ReadonlyMap<string, FamilyInfo> = new Map(
-  Object.entries(HELP).flatMap(([kind, texts]) =>
-    Object.entries(texts).map(
-      ([name, help]) => [name, { kind: kind as Kind, help, initial: [] }] as const,
-    ),
-  ),
-);
+  }),
+  ...defineFamilies("histogram", NO_SERIES, {
+    promtail_request_duration_seconds: "Push duration, by status code.",
+  }),
+]);

@@ -3,7 +3,6 @@ import { writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { AGENT_FAMILIES } from "../../core/agent/metric-families.ts";
 import { FAMILY_GROUPS } from "../../core/server/telemetry/metric-families.ts";
-import type { FamilyDefinition } from "../../core/server/telemetry/metric-family.ts";
 
 export const METRICS_PAGE = resolve(import.meta.dirname, "../../docs/reference/metrics.md");
 
@@ -16,12 +15,12 @@ Names that begin with \`lokits_\` have no counterpart in Loki or Promtail. See [
 `;
 
 export function renderMetricsReference(): string {
-  const agent = [...AGENT_FAMILIES].map(
-    ([name, { kind, help }]): FamilyDefinition => [name, kind, help],
-  );
   let page = HEADING;
-  for (const [title, families] of Object.entries({ ...FAMILY_GROUPS, Agent: agent })) {
-    const rows = families.map(([name, kind, help]) => `| \`${name}\` | ${kind} | ${help} |\n`);
+  for (const [title, families] of Object.entries({
+    ...FAMILY_GROUPS,
+    Agent: [...AGENT_FAMILIES],
+  })) {
+    const rows = families.map(([name, { kind, help }]) => `| \`${name}\` | ${kind} | ${help} |\n`);
     page += `\n## ${title}\n\n| Metric | Type | Description |\n|---|---|---|\n${rows.sort().join("")}`;
   }
   return page;

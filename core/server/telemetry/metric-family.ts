@@ -1,5 +1,5 @@
 /**
- * The types and helpers with which metric-families.ts declares the server's Prometheus metrics. A
+ * The types and helpers with which the server and the agent declare their Prometheus metrics. A
  * family is all the series that share one metric name.
  */
 
@@ -14,20 +14,15 @@ export type Kind = "counter" | "gauge" | "histogram";
 
 export type MetricLabels = Readonly<Record<string, string>>;
 
-/** The compact form used in the definition tables. */
-export type FamilyDefinition = readonly [
-  name: string,
+export type FamilyDefinition = readonly [name: string, info: FamilyInfo];
+
+/** The family appears with its first value. */
+export const NO_SERIES: readonly MetricLabels[] = [];
+
+export function defineFamilies(
   kind: Kind,
-  help: string,
-  initial?: readonly MetricLabels[],
-];
-
-/** One series without labels. */
-export const UNLABELLED: readonly MetricLabels[] = [{}];
-
-export function seriesPerValue(label: string, values: readonly string[]): readonly MetricLabels[] {
-  return values.map((value) => ({ [label]: value }));
+  initial: readonly MetricLabels[],
+  helpByName: Readonly<Record<string, string>>,
+): FamilyDefinition[] {
+  return Object.entries(helpByName).map(([name, help]) => [name, { kind, help, initial }]);
 }
-
-/** Two series: `status="success"` and `status="failure"`. */
-export const OUTCOMES = seriesPerValue("status", ["success", "failure"]);
