@@ -44,6 +44,14 @@ const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
 const DAY = 24 * HOUR;
 
+const querierLimit = /* @__PURE__ */ withFlagPrefix("querier.");
+const limitsLimit = /* @__PURE__ */ withFlagPrefix("limits.");
+const validationLimit = /* @__PURE__ */ withFlagPrefix("validation.");
+const frontendLimit = /* @__PURE__ */ withFlagPrefix("frontend.");
+const distributorLimit = /* @__PURE__ */ withFlagPrefix("distributor.");
+const ingesterLimit = /* @__PURE__ */ withFlagPrefix("ingester.");
+const unprefixedLimit = /* @__PURE__ */ withFlagPrefix("");
+
 // The annotated functions let the bundler leave both tables out of the web UI.
 export const LIMIT_TABLE = /* @__PURE__ */ (() => ({
   // Ingestion.
@@ -52,8 +60,7 @@ export const LIMIT_TABLE = /* @__PURE__ */ (() => ({
     description:
       "Sustained ingestion rate, in MiB per second; pushes above it get 429. The default server derives it from its memory",
   }),
-  ingestionBurstBytes: limit("ingestion_burst_size_mb", "mebibytes", 6 * MB, {
-    flag: "distributor.ingestion-burst-size-mb",
+  ingestionBurstBytes: distributorLimit("ingestion_burst_size_mb", "mebibytes", 6 * MB, {
     description:
       "Burst allowed above `ingestion_rate_mb`, in MiB. A larger push is accepted when none of the burst is used",
   }),
@@ -70,13 +77,11 @@ export const LIMIT_TABLE = /* @__PURE__ */ (() => ({
     flag: "validation.max-length-label-value",
     description: "Maximum length of a label value",
   }),
-  maxLabelNamesPerSeries: limit("max_label_names_per_series", "int", 30, {
-    flag: "validation.max-label-names-per-series",
+  maxLabelNamesPerSeries: validationLimit("max_label_names_per_series", "int", 30, {
     description: "Maximum number of labels on a stream",
     loki3Default: 15,
   }),
-  rejectOldSamples: limit("reject_old_samples", "bool", true, {
-    flag: "validation.reject-old-samples",
+  rejectOldSamples: validationLimit("reject_old_samples", "bool", true, {
     description: "Rejects lines older than `reject_old_samples_max_age`",
   }),
   rejectOldSamplesMaxAgeMs: limit("reject_old_samples_max_age", "span", 7 * DAY, {
@@ -87,43 +92,46 @@ export const LIMIT_TABLE = /* @__PURE__ */ (() => ({
     flag: "validation.create-grace-period",
     description: "How far in the future a timestamp may be",
   }),
-  maxLineSize: limit("max_line_size", "size", 0, {
-    flag: "distributor.max-line-size",
+  maxLineSize: distributorLimit("max_line_size", "size", 0, {
     description: "Maximum size of a line; 0 for no limit",
     loki3Default: 256 * KB,
   }),
-  maxLineSizeTruncate: limit("max_line_size_truncate", "bool", false, {
-    flag: "distributor.max-line-size-truncate",
+  maxLineSizeTruncate: distributorLimit("max_line_size_truncate", "bool", false, {
     description: "Truncates lines that exceed `max_line_size` instead of rejecting them",
   }),
-  maxLineSizeTruncateIdentifier: limit("max_line_size_truncate_identifier", "string", "", {
-    flag: "distributor.max-line-size-truncate-identifier",
-    description: "Text that ends a truncated line",
-    addedInLoki3: true,
-  }),
+  maxLineSizeTruncateIdentifier: distributorLimit(
+    "max_line_size_truncate_identifier",
+    "string",
+    "",
+    {
+      description: "Text that ends a truncated line",
+      addedInLoki3: true,
+    },
+  ),
   incrementDuplicateTimestamp: limit("increment_duplicate_timestamp", "bool", false, {
     flag: "validation.increment-duplicate-timestamps",
     description:
       "If a line has the same timestamp as the previous line but different text, adds a nanosecond to preserve their order",
   }),
-  allowStructuredMetadata: limit("allow_structured_metadata", "bool", false, {
-    flag: "validation.allow-structured-metadata",
+  allowStructuredMetadata: validationLimit("allow_structured_metadata", "bool", false, {
     description: "Accepts structured metadata, which OpenTelemetry needs. Requires schema v13",
     loki3Default: true,
   }),
-  maxStructuredMetadataSize: limit("max_structured_metadata_size", "size", 64 * KB, {
-    flag: "limits.max-structured-metadata-size",
+  maxStructuredMetadataSize: limitsLimit("max_structured_metadata_size", "size", 64 * KB, {
     description: "Maximum number of bytes of structured metadata on a line",
     addedInLoki3: true,
   }),
-  maxStructuredMetadataEntriesCount: limit("max_structured_metadata_entries_count", "int", 128, {
-    flag: "limits.max-structured-metadata-entries-count",
-    description: "Maximum number of structured metadata pairs on a line",
-    addedInLoki3: true,
-  }),
+  maxStructuredMetadataEntriesCount: limitsLimit(
+    "max_structured_metadata_entries_count",
+    "int",
+    128,
+    {
+      description: "Maximum number of structured metadata pairs on a line",
+      addedInLoki3: true,
+    },
+  ),
   // Discovery is off by default, because it would produce other streams and entries than Loki 2.9.1.
-  discoverServiceName: limit("discover_service_name", "strings", [], {
-    flag: "validation.discover-service-name",
+  discoverServiceName: validationLimit("discover_service_name", "strings", [], {
     description: "Labels tried in order as the source of `service_name`; empty turns it off",
     addedInLoki3: true,
     loki3Default: [
@@ -142,116 +150,95 @@ export const LIMIT_TABLE = /* @__PURE__ */ (() => ({
       "k8s_job_name",
     ],
   }),
-  discoverLogFormats: limit("discover_log_formats", "bool", false, {
-    flag: "validation.discover-log-formats",
+  discoverLogFormats: validationLimit("discover_log_formats", "bool", false, {
     description:
       "Replaces Loki's level detection with the one used for log files, which also recognizes klog, numeric levels, exceptions and 5xx statuses. On in the default server",
     lokitsOnly: true,
   }),
-  discoverLogLevels: limit("discover_log_levels", "bool", false, {
-    flag: "validation.discover-log-levels",
+  discoverLogLevels: validationLimit("discover_log_levels", "bool", false, {
     description: "Adds `detected_level` to each line's structured metadata",
     addedInLoki3: true,
     loki3Default: true,
   }),
-  logLevelFields: limit("log_level_fields", "strings", LEVEL_FIELDS, {
-    flag: "validation.log-level-fields",
+  logLevelFields: validationLimit("log_level_fields", "strings", LEVEL_FIELDS, {
     description: "Field names that hold a level, in order of preference",
     addedInLoki3: true,
   }),
-  maxStreamsPerUser: limit("max_streams_per_user", "int", 0, {
-    flag: "ingester.max-streams-per-user",
+  maxStreamsPerUser: ingesterLimit("max_streams_per_user", "int", 0, {
     description: "Maximum number of active streams per ingester; 0 for no limit",
   }),
-  maxGlobalStreamsPerUser: limit("max_global_streams_per_user", "int", 5000, {
-    flag: "ingester.max-global-streams-per-user",
+  maxGlobalStreamsPerUser: ingesterLimit("max_global_streams_per_user", "int", 5000, {
     description:
       "Maximum number of active streams across all ingesters; 0 for no limit. The default server derives it from its memory",
   }),
-  unorderedWrites: limit("unordered_writes", "bool", true, {
-    flag: "ingester.unordered-writes",
+  unorderedWrites: ingesterLimit("unordered_writes", "bool", true, {
     description:
       "Accepts out-of-order lines, within half of `ingester.max_chunk_age`. Without it, equal lines of one timestamp are stored once",
   }),
-  perStreamRateLimit: limit("per_stream_rate_limit", "size", 3 * MB, {
-    flag: "ingester.per-stream-rate-limit",
+  perStreamRateLimit: ingesterLimit("per_stream_rate_limit", "size", 3 * MB, {
     description:
       "Sustained bytes per second for one stream. The default server derives it from its memory",
   }),
-  perStreamRateLimitBurst: limit("per_stream_rate_limit_burst", "size", 15 * MB, {
-    flag: "ingester.per-stream-rate-limit-burst",
+  perStreamRateLimitBurst: ingesterLimit("per_stream_rate_limit_burst", "size", 15 * MB, {
     description: "Burst allowed above `per_stream_rate_limit`",
   }),
-  logLevelFromJsonMaxDepth: limit("log_level_from_json_max_depth", "int", 2, {
-    flag: "validation.log-level-from-json-max-depth",
+  logLevelFromJsonMaxDepth: validationLimit("log_level_from_json_max_depth", "int", 2, {
     description: "How deep in a JSON line the level is searched for",
     addedInLoki3: true,
   }),
-  enforcedLabels: limit("enforced_labels", "strings", [], {
-    flag: "validation.enforced-labels",
+  enforcedLabels: validationLimit("enforced_labels", "strings", [], {
     description: "Labels that every pushed stream must have",
     addedInLoki3: true,
   }),
-  blockIngestionStatusCode: limit("block_ingestion_status_code", "int", 260, {
-    flag: "limits.block-ingestion-status-code",
+  blockIngestionStatusCode: limitsLimit("block_ingestion_status_code", "int", 260, {
     description: "HTTP status of a blocked push",
     addedInLoki3: true,
   }),
-  simulatedPushLatencyMs: limit("simulated_push_latency", "span", 0, {
-    flag: "limits.simulated-push-latency",
+  simulatedPushLatencyMs: limitsLimit("simulated_push_latency", "span", 0, {
     description: "Minimum duration of a push, for testing shippers",
     addedInLoki3: true,
   }),
   // Queries.
-  maxQuerySeries: limit("max_query_series", "int", 500, {
-    flag: "querier.max-query-series",
+  maxQuerySeries: querierLimit("max_query_series", "int", 500, {
     description:
       "Maximum number of series that a metric query may return. The default server derives it from its memory",
   }),
-  maxQueryLookbackMs: limit("max_query_lookback", "span", 0, {
-    flag: "querier.max-query-lookback",
+  maxQueryLookbackMs: querierLimit("max_query_lookback", "span", 0, {
     description: "Queries do not see lines older than this; 0 for no limit",
   }),
   maxQueryLengthMs: limit("max_query_length", "span", 30 * DAY + HOUR, {
     flag: "store.max-query-length",
     description: "Longest time from a query's start to its end; 0 for no limit",
   }),
-  maxQueryRangeMs: limit("max_query_range", "span", 0, {
-    flag: "querier.max-query-range",
+  maxQueryRangeMs: querierLimit("max_query_range", "span", 0, {
     description: "Longest `[range]` in a metric query; 0 for no limit",
   }),
-  maxQueryParallelism: limit("max_query_parallelism", "int", 32, {
-    flag: "querier.max-query-parallelism",
+  maxQueryParallelism: querierLimit("max_query_parallelism", "int", 32, {
     description: "Subqueries of one query that a frontend runs at once; 0 disables queries",
   }),
-  maxQueriersPerTenant: limit("max_queriers_per_tenant", "int", 0, {
-    flag: "frontend.max-queriers-per-tenant",
+  maxQueriersPerTenant: frontendLimit("max_queriers_per_tenant", "int", 0, {
     description: "Queriers that serve the tenant; 0 for all",
   }),
   indexGatewayShardSize: limit("index_gateway_shard_size", "int", 0, {
     flag: "index-gateway.shard-size",
     description: "Index gateways that serve the tenant; 0 for the ring's replication factor",
   }),
-  tsdbMaxQueryParallelism: limit("tsdb_max_query_parallelism", "int", 512, {
-    flag: "querier.tsdb-max-query-parallelism",
+  tsdbMaxQueryParallelism: querierLimit("tsdb_max_query_parallelism", "int", 512, {
     description:
       "0 disables queries. Otherwise `max_query_parallelism` applies, also on a TSDB index",
     loki3Default: 128,
   }),
-  shardBytes: limit("tsdb_max_bytes_per_shard", "size", 600 * MB, {
-    flag: "querier.tsdb-max-bytes-per-shard",
+  shardBytes: querierLimit("tsdb_max_bytes_per_shard", "size", 600 * MB, {
     description: "Approximate bytes that one shard of a query reads",
   }),
-  minShardingLookbackMs: limit("min_sharding_lookback", "span", 0, {
-    flag: "frontend.min-sharding-lookback",
+  minShardingLookbackMs: frontendLimit("min_sharding_lookback", "span", 0, {
     description: "Queries about times more recent than this are not sharded",
   }),
   maxStreamsMatchersPerQuery: limit("max_streams_matchers_per_query", "int", 1000, {
     flag: "querier.max-streams-matcher-per-query",
     description: "Maximum number of matchers in a stream selector",
   }),
-  maxConcurrentTailRequests: limit("max_concurrent_tail_requests", "int", 10, {
-    flag: "querier.max-concurrent-tail-requests",
+  maxConcurrentTailRequests: querierLimit("max_concurrent_tail_requests", "int", 10, {
     description: "Maximum number of concurrent live tails",
   }),
   maxEntriesLimitPerQuery: limit("max_entries_limit_per_query", "int", 5000, {
@@ -266,52 +253,48 @@ export const LIMIT_TABLE = /* @__PURE__ */ (() => ({
     flag: "store.query-ready-index-num-days",
     description: "Days of the tenant's index to download before any query needs them",
   }),
-  queryTimeoutMs: limit("query_timeout", "span", MINUTE, {
-    flag: "querier.query-timeout",
+  queryTimeoutMs: querierLimit("query_timeout", "span", MINUTE, {
     description: "Time allowed for a query",
   }),
-  splitQueriesByIntervalMs: limit("split_queries_by_interval", "span", 30 * MINUTE, {
-    flag: "querier.split-queries-by-interval",
+  splitQueriesByIntervalMs: querierLimit("split_queries_by_interval", "span", 30 * MINUTE, {
     description:
       "Length of the subqueries that a frontend makes; 0 turns splitting and its step alignment off",
     loki3Default: HOUR,
   }),
-  maxStatsCacheFreshnessMs: limit("max_stats_cache_freshness", "span", 0, {
-    flag: "frontend.max-stats-cache-freshness",
+  maxStatsCacheFreshnessMs: frontendLimit("max_stats_cache_freshness", "span", 0, {
     description: "Index statistics and volumes more recent than this are not cached",
     loki3Default: 10 * MINUTE,
   }),
-  maxMetadataCacheFreshnessMs: limit("max_metadata_cache_freshness", "span", DAY, {
-    flag: "frontend.max-metadata-cache-freshness",
+  maxMetadataCacheFreshnessMs: frontendLimit("max_metadata_cache_freshness", "span", DAY, {
     description: "Labels and series more recent than this are not cached",
     addedInLoki3: true,
   }),
-  splitMetadataQueriesByIntervalMs: limit("split_metadata_queries_by_interval", "span", DAY, {
-    flag: "querier.split-metadata-queries-by-interval",
-    description: "Length of the intervals in which labels and series are cached",
-    addedInLoki3: true,
-  }),
+  splitMetadataQueriesByIntervalMs: querierLimit(
+    "split_metadata_queries_by_interval",
+    "span",
+    DAY,
+    {
+      description: "Length of the intervals in which labels and series are cached",
+      addedInLoki3: true,
+    },
+  ),
   maxCacheFreshnessMs: limit("max_cache_freshness_per_query", "span", MINUTE, {
     flag: "frontend.max-cache-freshness",
     description: "Results for times more recent than this are not cached",
     loki3Default: 10 * MINUTE,
   }),
-  maxQueryBytesRead: limit("max_query_bytes_read", "size", 0, {
-    flag: "frontend.max-query-bytes-read",
+  maxQueryBytesRead: frontendLimit("max_query_bytes_read", "size", 0, {
     description: "Maximum number of bytes that a query may select; 0 for no limit",
   }),
-  maxQuerierBytesRead: limit("max_querier_bytes_read", "size", 0, {
-    flag: "frontend.max-querier-bytes-read",
+  maxQuerierBytesRead: frontendLimit("max_querier_bytes_read", "size", 0, {
     description: "Maximum number of bytes that one subquery may select; 0 for no limit",
     loki3Default: 150 * GB,
   }),
-  volumeEnabled: limit("volume_enabled", "bool", false, {
-    flag: "limits.volume-enabled",
+  volumeEnabled: limitsLimit("volume_enabled", "bool", false, {
     description: "Serves the volume API, which Logs Drilldown needs",
     loki3Default: true,
   }),
-  volumeMaxSeries: limit("volume_max_series", "int", 1000, {
-    flag: "limits.volume-max-series",
+  volumeMaxSeries: limitsLimit("volume_max_series", "int", 1000, {
     description:
       "Maximum number of series in a volume response. The default server derives it from its memory",
   }),
@@ -321,8 +304,7 @@ export const LIMIT_TABLE = /* @__PURE__ */ (() => ({
   minimumLabelsNumber: limit("minimum_labels_number", "int", 0, {
     description: "Minimum number of label matchers in a stream selector",
   }),
-  enableMultiVariantQueries: limit("enable_multi_variant_queries", "bool", false, {
-    flag: "limits.enable-multi-variant-queries",
+  enableMultiVariantQueries: limitsLimit("enable_multi_variant_queries", "bool", false, {
     description: "Allows `variants(…) of (…)` queries",
     addedInLoki3: true,
   }),
@@ -330,8 +312,7 @@ export const LIMIT_TABLE = /* @__PURE__ */ (() => ({
     description: "List `approx_topk` here to allow that function",
     addedInLoki3: true,
   }),
-  maxQueryMemoryBytes: limit("max_query_memory_bytes", "size", 512 * MB, {
-    flag: "querier.max-query-memory-bytes",
+  maxQueryMemoryBytes: querierLimit("max_query_memory_bytes", "size", 512 * MB, {
     description: "Memory limit of one query; a query that exceeds it fails",
     lokitsOnly: true,
   }),
@@ -348,17 +329,14 @@ export const LIMIT_TABLE = /* @__PURE__ */ (() => ({
 }))();
 
 export const SHARD_STREAMS_TABLE = /* @__PURE__ */ (() => ({
-  enabled: limit("shard_streams.enabled", "bool", false, {
-    flag: "shard-streams.enabled",
+  enabled: unprefixedLimit("shard_streams.enabled", "bool", false, {
     description:
       "Splits a busy stream into several with a `__stream_shard__` label. A resent push may reach another shard, and is then stored twice",
   }),
-  loggingEnabled: limit("shard_streams.logging_enabled", "bool", false, {
-    flag: "shard-streams.logging-enabled",
+  loggingEnabled: unprefixedLimit("shard_streams.logging_enabled", "bool", false, {
     description: "Logs sharding decisions",
   }),
-  desiredRate: limit("shard_streams.desired_rate", "size", 3 * MB, {
-    flag: "shard-streams.desired-rate",
+  desiredRate: unprefixedLimit("shard_streams.desired_rate", "size", 3 * MB, {
     description: "Target bytes per second for one shard",
     loki3Default: 1536 * KB,
   }),
@@ -371,6 +349,12 @@ function limit<Type extends LimitType>(
   details: Omit<LimitDefinition<Type>, "key" | "type" | "defaultValue">,
 ): LimitDefinition<Type> {
   return { key, type, defaultValue, ...details };
+}
+
+/** Returns a function that declares limits whose flag is the prefix and their key in kebab case. */
+function withFlagPrefix(prefix: string): typeof limit {
+  return (key, type, defaultValue, details) =>
+    limit(key, type, defaultValue, { flag: prefix + key.replaceAll("_", "-"), ...details });
 }
 
 /** Returns an object with the value of each limit in the table. */
