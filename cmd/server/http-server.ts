@@ -6,6 +6,7 @@
 import { bunProfiler } from "../../adapters/runtime/bun/profiler.ts";
 import { maskCommandLine } from "../../core/config/mask-command-line.ts";
 import type { Distributor } from "../../core/ingest/distributor/distributor.ts";
+import { updateMemoryGauges } from "../../core/ingest/ingester/metrics.ts";
 import { upgrade } from "../../core/ports/http-server.ts";
 import type { QueryService } from "../../core/ports/query-service.ts";
 import type { ServerCallContext } from "../../core/ports/rpc.ts";
@@ -15,13 +16,11 @@ import type { Services } from "../../core/server/http/services.ts";
 import type { IngesterRole } from "../../core/server/roles/ingester.ts";
 import { createHttpApp } from "../../core/server/routes/app.ts";
 import { createLimitsPage } from "../../core/server/settings/limits-page.ts";
-import { sharesRings } from "../../core/server/settings/ring-settings.ts";
 import { runtime } from "../platform/runtime.ts";
 import { prepareHttpListener } from "./auth/http-listener.ts";
 import { createRpcCallerResolver, QUERY_QUEUE_CALLER } from "./auth/rpc-caller.ts";
 import type { AppSettings } from "./config.ts";
 import { listRulerFeatures } from "./ruler/ruler-features.ts";
-import { registerServerGauges } from "./telemetry/metrics.ts";
 import { createUiSource } from "./ui-files.ts";
 
 export interface ServerDeps {
@@ -106,11 +105,9 @@ export async function startHttpServer(
     },
     settings.http.pathPrefix,
   );
-  const { connections } = listening;
-  registerServerGauges(metrics, {
-    localIngester: ingester,
-    connections,
-    hasSharedRing: sharesRings(config),
+  metrics.onPrint((meter) => {
+    if (ingester !== undefined) updateMemoryGauges(meter, ingester.ingester.instances());
+    meter.gauge("loki_tcp_connections", listening.connections(), { protocol: "http" });
   });
   let stopped: Promise<void> | undefined;
   return {

@@ -89,7 +89,8 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
   // The connections have their own signal because in-flight requests need them during shutdown.
   const shutdown = new AbortController();
   void peers.run(shutdown.signal);
-  if (hasSharedRings) deps.meter.onPrint((meter) => updateClusterGauges(meter, rings, gossip));
+  if (hasSharedRings || roles.includes("ingester"))
+    deps.meter.onPrint((meter) => updateClusterGauges(meter, rings, gossip));
   return {
     rings,
     peers,

@@ -5,14 +5,10 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { arch, hostname, platform } from "node:os";
 import type { Config } from "../../../core/config/config.ts";
-import type { Ingester } from "../../../core/ingest/ingester/ingester.ts";
-import type { IngesterLifecycle, IngesterPhase } from "../../../core/ingest/ingester/lifecycle.ts";
-import { updateMemoryGauges } from "../../../core/ingest/ingester/metrics.ts";
 import { takeFastPathUses } from "../../../core/model/fast-paths.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import { FAMILIES } from "../../../core/server/telemetry/metric-families.ts";
 import { Metrics } from "../../../core/server/telemetry/metrics.ts";
-import { runtime } from "../../platform/runtime.ts";
 import { BUILD } from "../../platform/version.ts";
 import { getMemoryCache } from "../storage/caches.ts";
 
@@ -33,7 +29,6 @@ export function openMetrics(config: Config): Metrics {
   metrics.gauge("loki_distributor_replication_factor", factor);
   const tokens = config.number("ingester.lifecycler.num_tokens");
   const member = config.text("ingester.lifecycler.id") || hostname();
-  metrics.gauge("cortex_ring_tokens_total", tokens, { name: "ingester" });
   metrics.gauge("cortex_ring_member_tokens_owned", tokens, { name: "ingester", member });
   metrics.gauge("loki_querier_worker_concurrency", config.number("querier.max_concurrent"));
   const protocol = { protocol: "http" };
@@ -46,40 +41,6 @@ export function openMetrics(config: Config): Metrics {
       meter.count("lokits_query_fast_paths_total", uses, { path });
   });
   return metrics;
-}
-
-interface GaugeSources {
-  readonly localIngester:
-    | { readonly ingester: Ingester; readonly lifecycle: IngesterLifecycle }
-    | undefined;
-  readonly connections: () => number;
-  /** A shared ring reports its own metrics. */
-  readonly hasSharedRing: boolean;
-}
-
-/** Registers the gauges that need running modules. */
-export function registerServerGauges(
-  metrics: Metrics,
-  { localIngester, connections, hasSharedRing }: GaugeSources,
-): void {
-  metrics.onPrint((meter) => {
-    if (localIngester !== undefined) {
-      updateMemoryGauges(meter, localIngester.ingester.instances());
-      if (!hasSharedRing) reportStandaloneRing(meter, localIngester.lifecycle);
-    }
-    meter.gauge("loki_tcp_connections", connections(), { protocol: "http" });
-  });
-}
-
-/** Reports a standalone ingester as the ring's only member, with a current heartbeat. */
-function reportStandaloneRing(meter: Meter, { phase }: IngesterLifecycle): void {
-  const now = runtime.clock.nowMs() / 1000;
-  for (const state of ["PENDING", "JOINING", "ACTIVE", "LEAVING", "Unhealthy"]) {
-    const labels = { name: "ingester", state };
-    const isCurrent = MEMBER_STATES[phase.name] === state;
-    meter.gauge("cortex_ring_members", isCurrent ? 1 : 0, labels);
-    meter.gauge("cortex_ring_oldest_member_timestamp", isCurrent ? now : 0, labels);
-  }
 }
 
 const STARTED_SECONDS = Date.now() / 1000 - process.uptime();
@@ -117,12 +78,3 @@ function reportLinuxMetrics(meter: Meter): void {
     // A sandbox without /proc omits these metrics.
   }
 }
-
-/** The ring state for each phase of the ingester's lifecycle. */
-const MEMBER_STATES: Readonly<Record<IngesterPhase["name"], string>> = {
-  new: "PENDING",
-  replaying: "PENDING",
-  running: "ACTIVE",
-  stopping: "LEAVING",
-  stopped: "LEAVING",
-};
