@@ -59,13 +59,7 @@ export async function startHttpServer(
   const { ingester, querier } = deps;
   const { logger, metrics, distributor, query } = deps.services;
   const isFrontend = query !== querier;
-  const listener = await prepareHttpListener(config, {
-    tenants: settings.http,
-    objects: settings.storage.stores.at(-1)!.objects,
-    logger,
-    meter: metrics,
-    signal,
-  });
+  const listener = await prepareHttpListener(settings, { logger, meter: metrics, signal });
   const services = {
     ...deps.services,
     limitsPage: createLimitsPage(loaded, limits),
@@ -92,17 +86,7 @@ export async function startHttpServer(
       ? createHttpApp({ ...services, query: querier }, { ...settings.http, pathPrefix: "" })
       : grpcApp;
   const listening = await listener.listen(
-    {
-      hostname: settings.http.address,
-      port: settings.http.port,
-      fetch: (request, env) => publicApp.fetch(request, env as object),
-      // Each handler limits the body that it reads and returns its own error. Unread bodies are not
-      // buffered.
-      maxBodyBytes: Number.MAX_SAFE_INTEGER,
-      idleMs: config.ms("server.http_server_idle_timeout"),
-      writeMs: config.ms("server.http_server_write_timeout"),
-      failed: (error) => logger.log("error", "request failed", { err: error }),
-    },
+    (request, env) => publicApp.fetch(request, env as object),
     settings.http.pathPrefix,
   );
   metrics.onPrint((meter) => {

@@ -18,7 +18,6 @@ import { isLoopback, parseNetwork } from "../../../core/lib/net/addresses.ts";
 import type { HttpListener, ListenOptions } from "../../../core/ports/http-server.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
-import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { Authenticator } from "../../../core/server/auth/authenticate.ts";
 import { FileReloader, type ReloadDeps, reloadEvery } from "../../../core/server/auth/reload.ts";
 import { Throttle } from "../../../core/server/auth/throttle.ts";
@@ -28,13 +27,13 @@ import {
   createAuthMiddleware,
 } from "../../../core/server/http/auth-middleware.ts";
 import type { Route } from "../../../core/server/http/route.ts";
-import type { TenantSettings } from "../../../core/server/http/tenant.ts";
 import { loginRoutes } from "../../../core/server/routes/login-routes.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
 import { listen } from "../../platform/listen.ts";
 import { systemFetch } from "../../platform/network.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { readTextFile } from "../../platform/text-file.ts";
+import type { AppSettings } from "../config.ts";
 import { getClusterAuth } from "./cluster-auth.ts";
 import { CredentialLoader } from "./credentials.ts";
 import { describeTlsSettings, isTlsEnabled, readListenerTls } from "./listener-tls.ts";
@@ -45,9 +44,6 @@ import { passwords } from "./passwords.ts";
 import { RpcCaller } from "./rpc-caller.ts";
 
 export interface HttpListenerDeps {
-  readonly tenants: TenantSettings;
-  /** The store through which replicas share sign-outs. */
-  readonly objects: ObjectStore;
   readonly logger: Logger;
   readonly meter: Meter;
   /** Stops the reloading of files. */
@@ -65,9 +61,9 @@ export interface ListenerSetup {
   /**
    * Opens the main listener and, if enabled, the internal one, and starts reloading certificate and
    * credential files. A listener uses TLS if a certificate is configured for it. `pathPrefix` is
-   * the prefix of the routes that `options.fetch` serves.
+   * the prefix of the routes that `fetch` serves.
    */
-  listen(options: ListenOptions, pathPrefix?: string): Promise<HttpListener>;
+  listen(fetch: ListenOptions["fetch"], pathPrefix?: string): Promise<HttpListener>;
 }
 
 /**
@@ -75,10 +71,9 @@ export interface ListenerSetup {
  * is called on the result.
  */
 export async function prepareHttpListener(
-  config: Config,
-  deps: HttpListenerDeps,
+  { loaded: { config }, http, storage }: AppSettings,
+  { logger, meter, signal }: HttpListenerDeps,
 ): Promise<ListenerSetup> {
-  const { logger, meter, signal } = deps;
   const { clock } = runtime;
   const read = readTextFile;
   const reloadDeps: ReloadDeps = { clock, logger, meter, read };
@@ -86,14 +81,15 @@ export async function prepareHttpListener(
   const authenticator = hasAuthentication(config)
     ? await openAuthenticator(config, reloadDeps, reloaders)
     : undefined;
-  const oidc = await openOidc(config, deps);
+  // Replicas share sign-outs through this store.
+  const oidc = await openOidc(config, { objects: storage.stores.at(-1)!.objects, logger });
   const memberAuth = await getClusterAuth(config);
   const owner = isOwnerOnly(config) ? await OwnerAccess.open(config) : undefined;
   const authMiddleware = createAuthMiddleware({
     ...(authenticator === undefined ? {} : { authenticator }),
     owner,
     sessions: oidc?.sessions,
-    tenants: deps.tenants,
+    tenants: http,
     openPaths: config.list("auth.open_paths"),
     adminRoutes: config.text("server.admin_routes") as AdminRoutes,
     trustedProxies: config.list("server.trusted_proxies").map((text) => parseNetwork(text)!),
@@ -119,7 +115,18 @@ export async function prepareHttpListener(
       ...(owner ? [owner.createLinkRoute()] : []),
     ],
     ownerLink: owner?.link,
-    listen: async (options, pathPrefix = "") => {
+    listen: async (fetch, pathPrefix = "") => {
+      const options: ListenOptions = {
+        hostname: http.address,
+        port: http.port,
+        fetch,
+        // The handler that reads a body limits it and returns its own error. Unread bodies are not
+        // buffered.
+        maxBodyBytes: Number.MAX_SAFE_INTEGER,
+        idleMs: config.ms("server.http_server_idle_timeout"),
+        writeMs: config.ms("server.http_server_write_timeout"),
+        failed: (err) => logger.log("error", "request failed", { err }),
+      };
       const server = await open("server", options);
       let internal: HttpListener | undefined;
       try {

@@ -46,13 +46,7 @@ export async function startGateway(settings: AppSettings): Promise<App> {
   const logger = openLogger(settings, meter);
   const shutdown = new AbortController();
   const { signal } = shutdown;
-  const listener = await prepareHttpListener(config, {
-    tenants: settings.http,
-    objects: settings.storage.stores.at(-1)!.objects,
-    logger,
-    meter,
-    signal,
-  });
+  const listener = await prepareHttpListener(settings, { logger, meter, signal });
   const authenticate = createGatewayAuth(listener.authMiddleware, settings.http);
   const auditLog = createAuditLog(logger, settings.http);
   const pushErrorLog = createPushErrorLog({ clock: runtime.clock, logger, meter });
@@ -75,24 +69,15 @@ export async function startGateway(settings: AppSettings): Promise<App> {
   let isLeaving = false;
   const ready = () =>
     isLeaving ? new Response("stopping\n", { status: 503 }) : new Response("ready\n");
-  const listening = await listener.listen({
-    hostname: settings.http.address,
-    port: settings.http.port,
-    fetch: async (request, env) => {
-      const path = normalizeRequestPath(request);
-      const rejection = await authenticate(request, env);
-      const response = rejection ?? (path === "/ready" ? ready() : await gateway(request, env));
-      const access = gatewayAccess(request.method, path);
-      auditLog(request, { path, access, status: response.status });
-      // The distributor logs the pushes that it refuses itself.
-      if (access === "write" && rejection !== undefined) await pushErrorLog(request, rejection);
-      return response;
-    },
-    // The gateway does not limit the body size, because the upstream role does.
-    maxBodyBytes: Number.MAX_SAFE_INTEGER,
-    idleMs: config.ms("server.http_server_idle_timeout"),
-    writeMs: config.ms("server.http_server_write_timeout"),
-    failed: (err) => logger.log("error", "request failed", { err }),
+  const listening = await listener.listen(async (request, env) => {
+    const path = normalizeRequestPath(request);
+    const rejection = await authenticate(request, env);
+    const response = rejection ?? (path === "/ready" ? ready() : await gateway(request, env));
+    const access = gatewayAccess(request.method, path);
+    auditLog(request, { path, access, status: response.status });
+    // The distributor logs the pushes that it refuses itself.
+    if (access === "write" && rejection !== undefined) await pushErrorLog(request, rejection);
+    return response;
   });
   return {
     url: listening.url,
