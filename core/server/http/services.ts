@@ -10,6 +10,7 @@ import type { Tenant } from "../../model/tenant.ts";
 import type { WalLoss } from "../../model/wal-loss.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
+import type { upgrade } from "../../ports/http-server.ts";
 import type { Level, Logger } from "../../ports/logger.ts";
 import type { PatternSource } from "../../ports/patterns.ts";
 import type { Profiler } from "../../ports/profiler.ts";
@@ -17,8 +18,9 @@ import type { QueryService } from "../../ports/query-service.ts";
 import type { Tracer } from "../../ports/tracer.ts";
 import type { Metrics } from "../telemetry/metrics.ts";
 import type { AuthMiddleware } from "./auth-middleware.ts";
-import type { Upgrade } from "./tail-socket.ts";
 import type { ListTenants } from "./tenant.ts";
+
+export type Upgrade = typeof upgrade;
 
 export interface Services {
   readonly distributor?: Distributor | undefined;

@@ -11,10 +11,13 @@ import type { MemoryHolder, MemoryReservation } from "../../lib/concurrency/memo
 import { DroppedEntries } from "../../model/dropped-entries.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { ABNORMAL_CLOSURE, truncateCloseReason } from "../../ports/http-server.ts";
+import {
+  ABNORMAL_CLOSURE,
+  type ServerSocket,
+  truncateCloseReason,
+} from "../../ports/http-server.ts";
 import type { DroppedEntry, TailBatch, TailEntry } from "../../ports/tail.ts";
 import { toHttpError } from "./errors.ts";
-import type { TailSocket } from "./tail-socket.ts";
 
 /**
  * Thrown when the connection to the querier breaks. The client's connection is then dropped too, so
@@ -46,7 +49,7 @@ export interface TailFrame {
 }
 
 export interface TailSessionOptions {
-  readonly socket: TailSocket;
+  readonly socket: ServerSocket;
   /** Starts the query. If it throws at any point, the socket is closed with the error message. */
   readonly batches: (signal: AbortSignal) => AsyncIterable<TailBatch>;
   readonly encode: (frame: TailFrame) => string;

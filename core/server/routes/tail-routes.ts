@@ -12,6 +12,7 @@ import { POLICY_HEADER, RESTRICTED_QUERY_PARAMETER } from "../../model/label-pol
 import { streamLabels } from "../../model/result.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { NS_PER_SECOND } from "../../model/time.ts";
+import type { ServerSocket } from "../../ports/http-server.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { QueryService } from "../../ports/query-service.ts";
 import type { TailBatch, TailEntry, TailRequest } from "../../ports/tail.ts";
@@ -31,8 +32,8 @@ import {
   START,
   STRICT,
 } from "../http/route-docs.ts";
+import type { Upgrade } from "../http/services.ts";
 import { runTailSession, type TailFrame } from "../http/tail-session.ts";
-import type { TailSocket, Upgrade } from "../http/tail-socket.ts";
 import { resolveTenant, TENANT_HEADER } from "../http/tenant.ts";
 import { isStrictRequest } from "../http/warnings.ts";
 import { wantsCategorizedLabels } from "./query-routes.ts";
@@ -88,7 +89,7 @@ export function tailRoutes(deps: ReadRouteDeps, upgrade: Upgrade): Route[] {
       ...(!isStrict && { acceptsIncomplete: true }),
     };
     const service = deps.getQueryService(call.request);
-    const run = async (socket: TailSocket) => {
+    const run = async (socket: ServerSocket) => {
       adjustActive(tenant, 1);
       const metered = tails.begin();
       try {
