@@ -8,8 +8,8 @@
 import type { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
 import { MemoryExhausted } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
+import { textResponse } from "./errors.ts";
 import { forwardWithinMemory } from "./gateway-memory.ts";
-import { sizedResponse } from "./responses.ts";
 
 export type Upstream = "distributor" | "querier" | "query-frontend" | "ruler" | "compactor";
 
@@ -86,12 +86,4 @@ function overloadedResponse({ message }: MemoryExhausted): Response {
   const response = textResponse(503, `the gateway ${message}\n`);
   response.headers.set("Retry-After", "1");
   return response;
-}
-
-/**
- * Sets the size so that the response is sent at once. This saves memory, because the runtime keeps
- * buffering the request's body until the response is sent.
- */
-function textResponse(status: number, text: string): Response {
-  return sizedResponse(text, { status, headers: { "Content-Type": "text/plain" } });
 }
