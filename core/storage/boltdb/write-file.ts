@@ -4,13 +4,12 @@
  * and branches, and finally the root page that lists the buckets. The file has no free pages, and
  * bbolt can continue writing to it.
  */
-import { compareText, utf8 } from "../../lib/bytes/text.ts";
+import { compareText } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
-import type { EntryList } from "./entry-list.ts";
+import { EntryList } from "./entry-list.ts";
 import {
   BRANCH_PAGE,
   BUCKET_FLAG,
-  BUCKET_HEADER_BYTES,
   ELEMENT_BYTES,
   encodeMetaPage,
   FREE_LIST_PAGE,
@@ -56,16 +55,27 @@ interface PagePlan {
 /** Encodes the buckets as a BoltDB file, and passes it to `sink` piece by piece. */
 export async function writeBoltFile(buckets: readonly NewBucket[], sink: Sink): Promise<void> {
   let nextPage = FIRST_PAGE;
+  const bucketList = new EntryList();
   const planned = buckets
     .toSorted((a, b) => compareText(a.name, b.name))
     .map(({ name, entries }) => {
       const levels = planLevels(entries, nextPage);
       const root = levels.at(-1)![0]!;
       nextPage = root.number + countPages(root);
-      return { name, entries, levels, root: root.number };
+      bucketList.add(
+        (key) => key.text(name),
+        (header) => {
+          writeU64le(header, root.number);
+          // The bucket's sequence number.
+          writeU64le(header, 0);
+        },
+      );
+      return { entries, levels };
     });
-  const rootPage = encodeRootPage(planned, nextPage);
-  const pages = nextPage + rootPage.length / PAGE_SIZE;
+  bucketList.sort();
+  // The buckets are listed in a single leaf, which overflows if there are many tenants.
+  const rootPage = planLevels(bucketList, nextPage, Infinity)[0]![0]!;
+  const pages = nextPage + countPages(rootPage);
   const out = new ByteWriter(FLUSH_BYTES + 2 * PAGE_SIZE);
   out.raw(encodeMetaPage(0, { pageSize: PAGE_SIZE, root: nextPage, pages }));
   out.raw(encodeMetaPage(1, { pageSize: PAGE_SIZE, root: nextPage, pages }));
@@ -82,12 +92,16 @@ export async function writeBoltFile(buckets: readonly NewBucket[], sink: Sink): 
       }
     }
   }
-  out.raw(rootPage);
+  writeLeaf(out, rootPage, bucketList, BUCKET_FLAG);
   await sink(out.view());
 }
 
 /** Plans the leaves, then levels of branches until one root remains. */
-function planLevels(entries: EntryList, firstNumber: number): readonly (readonly PagePlan[])[] {
+function planLevels(
+  entries: EntryList,
+  firstNumber: number,
+  minLeafElements = 1,
+): readonly (readonly PagePlan[])[] {
   let number = firstNumber;
   const allocate = (plan: Omit<PagePlan, "number">): PagePlan => {
     const numbered = { ...plan, number };
@@ -96,8 +110,8 @@ function planLevels(entries: EntryList, firstNumber: number): readonly (readonly
   };
   const elementSize = (index: number) =>
     ELEMENT_BYTES + entries.keySize(index) + entries.valueSize(index);
-  const leaves = splitIntoPages(entries.count, elementSize, 1).map(({ first, end, size }) =>
-    allocate({ kind: LEAF_PAGE, first, end, size, firstEntry: first }),
+  const leaves = splitIntoPages(entries.count, elementSize, minLeafElements).map(
+    ({ first, end, size }) => allocate({ kind: LEAF_PAGE, first, end, size, firstEntry: first }),
   );
   const levels = [leaves];
   for (let childLevel = leaves; childLevel.length > 1; childLevel = levels.at(-1)!) {
@@ -142,7 +156,7 @@ function countPages({ size }: Pick<PagePlan, "size">): number {
   return Math.ceil(size / PAGE_SIZE);
 }
 
-function writeLeaf(out: ByteWriter, plan: PagePlan, entries: EntryList): void {
+function writeLeaf(out: ByteWriter, plan: PagePlan, entries: EntryList, flags = 0): void {
   const { first, end, number } = plan;
   const count = end - first;
   writePageHeader(out, { number, kind: LEAF_PAGE, count, overflow: countPages(plan) - 1 });
@@ -150,8 +164,7 @@ function writeLeaf(out: ByteWriter, plan: PagePlan, entries: EntryList): void {
   for (let index = first; index < end; index++) {
     const keySize = entries.keySize(index);
     const valueSize = entries.valueSize(index);
-    // The first field is the flags, which are 0 for a plain entry.
-    for (const value of [0, keyOffset, keySize, valueSize]) out.u32le(value);
+    for (const value of [flags, keyOffset, keySize, valueSize]) out.u32le(value);
     // A key's offset is counted from the element that describes it, and the next element starts
     // `ELEMENT_BYTES` later.
     keyOffset += keySize + valueSize - ELEMENT_BYTES;
@@ -180,35 +193,6 @@ function writeBranch(
   }
   for (const child of children) entries.writeKey(child.firstEntry, out);
   padToPage(out);
-}
-
-/** Encodes the page that lists the buckets. With many tenants it overflows. */
-function encodeRootPage(
-  buckets: readonly { readonly name: string; readonly root: number }[],
-  number: number,
-): Uint8Array {
-  const names = buckets.map(({ name }) => utf8(name));
-  const count = names.length;
-  const size = names.reduce(
-    (sum, name) => sum + ELEMENT_BYTES + name.length + BUCKET_HEADER_BYTES,
-    PAGE_HEADER_BYTES,
-  );
-  const out = new ByteWriter(size + PAGE_SIZE);
-  writePageHeader(out, { number, kind: LEAF_PAGE, count, overflow: countPages({ size }) - 1 });
-  let keyOffset = ELEMENT_BYTES * count;
-  for (const name of names) {
-    for (const value of [BUCKET_FLAG, keyOffset, name.length, BUCKET_HEADER_BYTES])
-      out.u32le(value);
-    keyOffset += name.length + BUCKET_HEADER_BYTES - ELEMENT_BYTES;
-  }
-  buckets.forEach(({ root }, index) => {
-    out.raw(names[index]!);
-    writeU64le(out, root);
-    // The bucket's sequence number.
-    writeU64le(out, 0);
-  });
-  padToPage(out);
-  return out.take();
 }
 
 function padToPage(out: ByteWriter): void {
