@@ -113,16 +113,16 @@ export function encodeMetaPage(number: 0 | 1, meta: Omit<Meta, "transaction">): 
   return out.take();
 }
 
-export function writePageHeader(
-  out: ByteWriter,
-  page: {
-    readonly number: number;
-    readonly kind: number;
-    readonly count: number;
-    /** The number of following pages into which this page's content overflows. */
-    readonly overflow: number;
-  },
-): void {
+export interface PageHeader {
+  readonly number: number;
+  readonly kind: number;
+  /** The number of entries in a leaf page, or of children in a branch page. */
+  readonly count: number;
+  /** The number of overflow pages that follow. */
+  readonly overflow: number;
+}
+
+export function writePageHeader(out: ByteWriter, page: PageHeader): void {
   writeU64le(out, page.number);
   out.u32le(page.kind | (page.count << 16));
   out.u32le(page.overflow);

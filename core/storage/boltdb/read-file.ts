@@ -42,12 +42,11 @@ export async function readBoltFile(
   const tree = new Tree(meta, await readTreePages(source, meta));
   const entry: BoltEntry = { bytes: new Uint8Array(), keyStart: 0, valueStart: 0, end: 0 };
   const buckets = tree.readBuckets();
-  for (const { name, inline } of buckets) {
-    if (inline !== undefined)
-      forEachEntry(inline, entry, (isBucket) => {
-        if (!isBucket) visit(name, entry);
-      });
-  }
+  const visitLeaf = (bucket: string, page: Uint8Array): void =>
+    forEachEntry(page, entry, (isBucket) => {
+      if (!isBucket) visit(bucket, entry);
+    });
+  for (const { name, inline } of buckets) if (inline !== undefined) visitLeaf(name, inline);
   let remaining = tree.leaves.size;
   if (remaining === 0) return;
   await scanPages(source, {
@@ -57,10 +56,7 @@ export async function readBoltFile(
       remaining--;
       const { kind } = readPageHeader(page);
       if (kind !== LEAF_PAGE) throw new Corrupt(`page ${number} is of kind ${kind}, want a leaf`);
-      const { name } = buckets[tree.leaves.get(number)!]!;
-      forEachEntry(page, entry, (isBucket) => {
-        if (!isBucket) visit(name, entry);
-      });
+      visitLeaf(buckets[tree.leaves.get(number)!]!.name, page);
     },
   });
   if (remaining > 0) throw new Corrupt(`${remaining} overflow pages extend past the last page`);

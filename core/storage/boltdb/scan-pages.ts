@@ -4,19 +4,10 @@
  * claim overflow pages that have since been reused, so overflow pages are never skipped.
  */
 import { Corrupt } from "../../model/errors.ts";
-import { PAGE_HEADER_BYTES } from "./meta.ts";
+import { PAGE_HEADER_BYTES, type PageHeader } from "./meta.ts";
 
 /** Opens a file as a sequence of buffers of any size. It may be called repeatedly. */
 export type ByteSource = () => AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
-
-export interface PageHeader {
-  readonly number: number;
-  readonly kind: number;
-  /** The number of entries in a leaf page, or of children in a branch page. */
-  readonly count: number;
-  /** The number of overflow pages that follow. */
-  readonly overflow: number;
-}
 
 export interface PageVisitor {
   readonly pageSize: number;
