@@ -32,8 +32,6 @@ interface Session {
    * `auth.groups` defines are kept, since a user may have hundreds of others.
    */
   readonly groupHashes?: string;
-  /** Their names instead, in a session that the release before has started. */
-  readonly groups?: readonly string[];
   /** Some providers require it for a logout. It is omitted if it does not fit. */
   readonly idToken?: string | undefined;
 }
@@ -141,7 +139,7 @@ export class Sessions {
   #toCredential(session: Session): Credential | undefined {
     const { base, groups } = this.#settings;
     const { groupHashes = "" } = session;
-    const names = new Set<string | undefined>(session.groups);
+    const names = new Set<string | undefined>();
     for (let offset = 0; offset < groupHashes.length; offset += GROUP_HASH_LENGTH)
       names.add(this.#groupNamesByHash.get(groupHashes.slice(offset, offset + GROUP_HASH_LENGTH)));
     const grants = createGrants(base, ...groups.filter(({ name }) => names.has(name)));
