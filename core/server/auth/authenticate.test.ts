@@ -149,12 +149,12 @@ test("unknown names are spread over the users' hashes, stably per name", async (
     passwordHash: name,
     grants: GRANTS,
   }));
-  const passwords = new PasswordVerifier(users, { check, clock, salt: "s" });
+  const passwords = new PasswordVerifier(users, { passwords: check, clock, salt: "s" });
   const names = Array.from({ length: 40 }, (_, index) => `nobody${index}`);
   for (const name of [...names, ...names]) await passwords.verify(name, "x");
   assert.deepEqual(hashes.slice(0, 40), hashes.slice(40));
   assert.deepEqual([...new Set(hashes)].sort(), ["cheap", "expensive"]);
-  const nobody = new PasswordVerifier([], { check, clock, salt: "s" });
+  const nobody = new PasswordVerifier([], { passwords: check, clock, salt: "s" });
   assert.equal(await nobody.verify("a", "x"), undefined);
 });
 

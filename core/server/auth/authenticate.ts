@@ -4,12 +4,7 @@
  */
 
 import { LRUCache } from "lru-cache";
-import type {
-  ClientCertificate,
-  PasswordCheck,
-  TokenVerifier,
-} from "../../ports/authentication.ts";
-import type { Clock } from "../../ports/clock.ts";
+import type { ClientCertificate, TokenVerifier } from "../../ports/authentication.ts";
 import { AT_EVERY_LEVEL, type Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import { type ParsedAuthorization, parseAuthorization } from "./authorization-header.ts";
@@ -17,7 +12,7 @@ import { findToken, type StoredToken } from "./bearer-tokens.ts";
 import { findCertificate, type KnownCertificate } from "./certificates.ts";
 import { type ClaimMapping, grantsFromClaims, nameFromClaims } from "./claims.ts";
 import type { Grants } from "./grants.ts";
-import { PasswordVerifier, type User } from "./passwords.ts";
+import { type PasswordDeps, PasswordVerifier, type User } from "./passwords.ts";
 import { Throttle, type ThrottleSettings } from "./throttle.ts";
 
 /** The authentication methods. One that is omitted is disabled. */
@@ -35,13 +30,9 @@ export interface AuthenticatorSettings {
   readonly throttle: ThrottleSettings;
 }
 
-export interface AuthenticatorDeps {
-  readonly clock: Clock;
+export interface AuthenticatorDeps extends PasswordDeps {
   readonly logger: Logger;
   readonly meter: Meter;
-  readonly passwords: PasswordCheck;
-  /** A random per-process string. */
-  readonly salt: string;
 }
 
 export interface Credential {
@@ -84,7 +75,7 @@ export class Authenticator {
   constructor(settings: AuthenticatorSettings, deps: AuthenticatorDeps) {
     this.#settings = settings;
     this.#deps = deps;
-    this.#passwords = createPasswordVerifier(settings, deps);
+    this.#passwords = new PasswordVerifier(settings.users, deps);
     this.#throttle = new Throttle(settings.throttle, deps.clock);
     const maxFailures = GUESS_FACTOR * settings.throttle.maxFailures;
     this.#guessThrottle = new Throttle({ ...settings.throttle, maxFailures }, deps.clock);
@@ -95,7 +86,7 @@ export class Authenticator {
   /** Applies new settings. Failure counts are kept, and the password cache is cleared. */
   replace(settings: AuthenticatorSettings): void {
     this.#settings = settings;
-    this.#passwords = createPasswordVerifier(settings, this.#deps);
+    this.#passwords = new PasswordVerifier(settings.users, this.#deps);
     this.#knownClients.clear();
   }
 
@@ -162,22 +153,11 @@ export class Authenticator {
    * The digest is logged so that an operator can add it to `auth.certificates`.
    */
   #rejectCertificate(certificate: ClientCertificate, peer: string, reason: string): AuthResult {
-    const { logger, meter } = this.#deps;
     const { commonNames, sha256 } = certificate;
-    meter.count("lokits_auth_failures_total", 1, { kind: "certificate" });
+    this.#deps.meter.count("lokits_auth_failures_total", 1, { kind: "certificate" });
     if (this.#logThrottle.recordFailure(sha256) === 1) {
       const names = { common_name: commonNames.join(","), sha256 };
-      logger.log(
-        "warn",
-        "sign-in refused",
-        {
-          peer,
-          kind: "certificate",
-          ...names,
-          why: `the certificate ${reason}`,
-        },
-        AT_EVERY_LEVEL,
-      );
+      this.#logRejection({ peer, kind: "certificate", ...names, why: `the certificate ${reason}` });
     }
     return { kind: "forbidden", message: `the client certificate of this connection ${reason}` };
   }
@@ -188,7 +168,7 @@ export class Authenticator {
   ): Promise<AuthResult> {
     const { user: name, password } = presented;
     const client = `${peer} ${name}`;
-    const cachedUser = await this.#passwords.verifyCached(name, password);
+    const cachedUser = this.#passwords.verifyCached(name, password);
     // Valid clients behind a throttled address keep working. The address must have authenticated as
     // this user before, or any address could test guesses against the cache without limit.
     const isExempt = this.#knownClients.has(client) && this.#guessThrottle.waitMs(client) === 0;
@@ -210,6 +190,10 @@ export class Authenticator {
     const failures = this.#guessThrottle.recordFailure(client);
     if (this.#guessThrottle.waitMs(client) === 0) return;
     const fields = { peer, kind: "basic", user, why: "too many guesses while throttled", failures };
+    this.#logRejection(fields);
+  }
+
+  #logRejection(fields: Readonly<Record<string, unknown>>): void {
     this.#deps.logger.log("warn", "sign-in refused", fields, AT_EVERY_LEVEL);
   }
 
@@ -218,7 +202,7 @@ export class Authenticator {
     peer: string,
   ): Promise<AuthResult> {
     const { token } = presented;
-    const stored = await findToken(this.#settings.tokens, token);
+    const stored = findToken(this.#settings.tokens, token);
     if (stored !== undefined) {
       const { name, grants } = stored;
       return { kind: "authenticated", credential: { kind: "token", name, grants } };
@@ -241,8 +225,7 @@ export class Authenticator {
    * throttling.
    */
   #reject(presented: ParsedAuthorization, peer: string, reason: string): AuthResult {
-    const { logger, meter } = this.#deps;
-    meter.count("lokits_auth_failures_total", 1, { kind: presented.kind });
+    this.#deps.meter.count("lokits_auth_failures_total", 1, { kind: presented.kind });
     const waitMs = this.#throttle.waitMs(peer);
     if (waitMs > 0) return { kind: "throttled", waitMs };
     const failures = this.#throttle.recordFailure(peer);
@@ -254,18 +237,8 @@ export class Authenticator {
     const isFirstForUser =
       user !== undefined && this.#logThrottle.recordFailure(`${peer} ${user}`) === 1;
     if (failures === 1 || isFirstForUser || this.#throttle.waitMs(peer) > 0) {
-      logger.log(
-        "warn",
-        "sign-in refused",
-        {
-          peer,
-          kind: presented.kind,
-          ...(user !== undefined && { user }),
-          why: reason,
-          failures,
-        },
-        AT_EVERY_LEVEL,
-      );
+      const client = { peer, kind: presented.kind, ...(user !== undefined && { user }) };
+      this.#logRejection({ ...client, why: reason, failures });
     }
     const challenge = this.#buildChallenge({ hasInvalidToken: presented.kind === "bearer" });
     return { kind: "unauthenticated", challenge };
@@ -282,14 +255,6 @@ export class Authenticator {
     }
     return schemes.join(", ");
   }
-}
-
-function createPasswordVerifier(
-  settings: AuthenticatorSettings,
-  deps: AuthenticatorDeps,
-): PasswordVerifier {
-  const { clock, passwords: check, salt } = deps;
-  return new PasswordVerifier(settings.users, { check, clock, salt });
 }
 
 function acceptUser({ name, grants }: User): AuthResult {

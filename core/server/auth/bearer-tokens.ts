@@ -13,10 +13,7 @@ export interface StoredToken {
 }
 
 /** Compares with every token, so that timing reveals nothing. */
-export async function findToken(
-  stored: readonly StoredToken[],
-  token: string,
-): Promise<StoredToken | undefined> {
+export function findToken(stored: readonly StoredToken[], token: string): StoredToken | undefined {
   const digest = sha256(token);
   let found: StoredToken | undefined;
   for (const candidate of stored) if (equalDigests(candidate.digest, digest)) found = candidate;

@@ -30,23 +30,22 @@ const MAX_CACHE_SIZE = 1_000;
 const MAX_CONCURRENT_HASHES = 2;
 const MAX_WAITING_REQUESTS = 64;
 
+export interface PasswordDeps {
+  readonly passwords: PasswordCheck;
+  readonly clock: Clock;
+  /** A random per-process string, so that a digest in memory is useless elsewhere. */
+  readonly salt: string;
+}
+
 export class PasswordVerifier {
   readonly #users: ReadonlyMap<string, User>;
-  readonly #check: PasswordCheck;
-  readonly #clock: Clock;
-  /** A per-process salt, so that a digest in memory is useless elsewhere. */
-  readonly #salt: string;
+  readonly #deps: PasswordDeps;
   readonly #cacheExpiryMs = new LRUCache<string, number>({ max: MAX_CACHE_SIZE });
   readonly #hashSlots = new Semaphore(MAX_CONCURRENT_HASHES);
 
-  constructor(
-    users: readonly User[],
-    deps: { readonly check: PasswordCheck; readonly clock: Clock; readonly salt: string },
-  ) {
+  constructor(users: readonly User[], deps: PasswordDeps) {
     this.#users = new Map(users.map((user) => [user.name, user]));
-    this.#check = deps.check;
-    this.#clock = deps.clock;
-    this.#salt = deps.salt;
+    this.#deps = deps;
   }
 
   hasUser(name: string): boolean {
@@ -54,28 +53,28 @@ export class PasswordVerifier {
   }
 
   /** Returns the user if this password was verified recently. It runs no password hash. */
-  async verifyCached(name: string, password: string): Promise<User | undefined> {
+  verifyCached(name: string, password: string): User | undefined {
     const user = this.#users.get(name);
-    const key = await this.#cacheKey(name, password);
+    const key = this.#cacheKey(name, password);
     const untilMs = this.#cacheExpiryMs.peek(key);
-    return untilMs !== undefined && this.#clock.ticksMs() < untilMs ? user : undefined;
+    return untilMs !== undefined && this.#deps.clock.ticksMs() < untilMs ? user : undefined;
   }
 
   /** Returns undefined for an unknown user or a wrong password. Both take equally long. */
   async verify(name: string, password: string): Promise<User | undefined> {
     const user = this.#users.get(name);
-    const hash = (user ?? (await this.#pickDecoyUser(name)))?.passwordHash;
+    const hash = (user ?? this.#pickDecoyUser(name))?.passwordHash;
     if (hash === undefined) return undefined;
     if (this.#hashSlots.waiting >= MAX_WAITING_REQUESTS) {
       throw new Unavailable(
         `authentication is busy: ${MAX_WAITING_REQUESTS} passwords wait to be checked`,
       );
     }
-    const isValid = await this.#hashSlots.run(() => this.#check.verify(password, hash));
+    const isValid = await this.#hashSlots.run(() => this.#deps.passwords.verify(password, hash));
     if (!isValid || user === undefined) return undefined;
     this.#cacheExpiryMs.set(
-      await this.#cacheKey(name, password),
-      this.#clock.ticksMs() + CACHE_TTL_MS,
+      this.#cacheKey(name, password),
+      this.#deps.clock.ticksMs() + CACHE_TTL_MS,
     );
     return user;
   }
@@ -84,9 +83,9 @@ export class PasswordVerifier {
    * Picks the user whose hash is checked for an unknown name. The choice is stable per name and
    * spread over all users, so that different hash costs do not reveal which names exist.
    */
-  async #pickDecoyUser(name: string): Promise<User | undefined> {
+  #pickDecoyUser(name: string): User | undefined {
     const users = [...this.#users.values()];
-    const [first = 0, second = 0] = sha256(`${this.#salt}:${name}`);
+    const [first = 0, second = 0] = sha256(`${this.#deps.salt}:${name}`);
     return users[(first * 256 + second) % users.length];
   }
 
@@ -94,7 +93,7 @@ export class PasswordVerifier {
    * The key includes the name's length, so that user `a` with password `b:c` differs from user
    * `a:b` with password `c`.
    */
-  async #cacheKey(name: string, password: string): Promise<string> {
-    return sha256(`${this.#salt}:${name.length}:${name}:${password}`).toHex();
+  #cacheKey(name: string, password: string): string {
+    return sha256(`${this.#deps.salt}:${name.length}:${name}:${password}`).toHex();
   }
 }

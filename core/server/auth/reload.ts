@@ -5,7 +5,7 @@
  * a certificate and its key rarely change at once.
  */
 
-import { sha256 } from "../../lib/bytes/digest.ts";
+import { sha256Hex } from "../../lib/bytes/digest.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
@@ -26,12 +26,10 @@ export interface ReloadDeps {
 type FileContents = Map<string, string | undefined>;
 type Digests = Map<string, string | undefined>;
 
-async function hashContents(texts: FileContents): Promise<Digests> {
-  const digests: Digests = new Map();
-  for (const [path, text] of texts) {
-    digests.set(path, text === undefined ? undefined : sha256(text).toHex());
-  }
-  return digests;
+function hashContents(texts: FileContents): Digests {
+  return new Map(
+    [...texts].map(([path, text]) => [path, text === undefined ? undefined : sha256Hex(text)]),
+  );
 }
 
 /** Reloads a group of files that must be applied together, such as a certificate and its key. */
@@ -57,13 +55,13 @@ export class FileReloader {
     const contents: FileContents = new Map();
     await this.#loadFrom(contents);
     if (contents.size > 0) this.#recordResult(true);
-    this.#lastDigests = await hashContents(contents);
+    this.#lastDigests = hashContents(contents);
   }
 
   /** Reloads if any file has changed since the last attempt. Never throws. */
   async poll(): Promise<void> {
     const contents = await this.#readAll();
-    const digests = await hashContents(contents);
+    const digests = hashContents(contents);
     if ([...digests].every(([path, digest]) => this.#lastDigests.get(path) === digest)) return;
     const { logger } = this.#deps;
     const fields = { files: this.#name };
@@ -78,9 +76,9 @@ export class FileReloader {
         err: error,
       });
     }
-    // Hashing yields to requests, so it comes after the result is recorded. The digests include the
-    // files that a failed load did not read, which would otherwise look changed at every poll.
-    this.#lastDigests = await hashContents(contents);
+    // The digests include the files that a failed load did not read, which would otherwise look
+    // changed at every poll.
+    this.#lastDigests = hashContents(contents);
   }
 
   /** Reads every file that has been requested so far. */
