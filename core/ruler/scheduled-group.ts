@@ -104,13 +104,13 @@ export class ScheduledGroup {
     const { clock, dispatch, getDelayMs } = this.#deps;
     const { tenant } = this.state.group;
     dispatch(tenant, this.state.finish(Math.floor(clock.nowMs()), { delayMs: getDelayMs(tenant) }));
-    await this.#saved.delete();
+    await this.#saved.save(undefined);
   }
 
   async #run(isNew: boolean): Promise<void> {
     const { clock, isShared } = this.#deps;
     // This is the fallback in case the saved alerts cannot be loaded.
-    if (!isNew) this.state.resumeWithoutSavedState(this.#handledUntilMs);
+    if (!isNew) this.state.restore(undefined, this.#handledUntilMs);
     const isLoaded = await this.#loadSavedAlerts(isNew);
     const needsReload = isShared || !isLoaded;
 
@@ -167,8 +167,7 @@ export class ScheduledGroup {
       () => this.#saved.load(),
     ).catch(() => "unknown" as const);
     if (saved === "unknown") return false;
-    if (saved !== undefined) this.state.restore(saved, clock.nowMs());
-    else if (!isNew) this.state.resumeWithoutSavedState(clock.nowMs());
+    if (saved !== undefined || !isNew) this.state.restore(saved, clock.nowMs());
     return true;
   }
 

@@ -124,12 +124,10 @@ export class GroupState implements EvaluationTiming {
     ];
   }
 
-  /** Resumes with no alerts, and marks the recent past as unevaluated so that the rules catch up. */
-  resumeWithoutSavedState(nowMs: number): void {
-    this.restore(undefined, nowMs);
-  }
-
-  /** Resumes from the state saved by this or another ruler. */
+  /**
+   * Resumes from the state saved by this or another ruler. Without one, the recent past counts as
+   * unevaluated, so that the rules catch up.
+   */
   restore(saved: SavedGroup | undefined, nowMs: number): void {
     const oldestMs = nowMs - this.#deps.settings.outageToleranceMs - this.intervalMs;
     const isRecent = saved !== undefined && saved.atMs >= oldestMs;

@@ -215,12 +215,7 @@ export class AlertQueue {
   }
 
   #peekOldest(count: number): AlertNotification[] {
-    const notifications: AlertNotification[] = [];
-    for (const notification of this.#pending.values()) {
-      if (notifications.length >= count) break;
-      notifications.push(notification);
-    }
-    return notifications;
+    return this.#pending.values().take(Math.max(0, count)).toArray();
   }
 
   #markDelivered(batch: readonly AlertNotification[]): void {

@@ -63,16 +63,11 @@ export class SavedAlerts {
     }
   }
 
-  /** Queued saves are coalesced, so only the latest is written. */
+  /** Queued saves are coalesced, so only the latest is written. Undefined deletes the record. */
   save(group: SavedGroup | undefined): Promise<void> {
     if (this.#pending === undefined) this.#writing = this.#writing.then(() => this.#write());
     this.#pending = { group };
     return this.#writing;
-  }
-
-  /** Deletes the saved alerts, after any write in progress. */
-  delete(): Promise<void> {
-    return this.save(undefined);
   }
 
   async #write(): Promise<void> {
