@@ -3,20 +3,21 @@
  * first request, and the operator's settings for it from the configuration's `page` block.
  */
 import type { Config } from "../../core/config/config.ts";
+import { once } from "../../core/lib/concurrency/once.ts";
 import type { Logger } from "../../core/ports/logger.ts";
 import type { UiSource } from "../../core/server/http/services.ts";
 import type { UiFiles } from "../ui/build.ts";
 
 export function createUiSource(config: Config, logger: Logger): UiSource {
-  let files: Promise<UiFiles> | undefined;
-  const load = () => {
-    files ??= loadFiles().catch((error) => {
+  const load = once(async (): Promise<UiFiles> => {
+    try {
+      return await (await import("./ui-bundle.ts")).loadUiBundle();
+    } catch (err) {
       // Pushes and queries work without the UI.
-      logger.log("error", "the web UI could not be built", { err: error });
+      logger.log("error", "the web UI could not be built", { err });
       return {};
-    });
-    return files;
-  };
+    }
+  });
   const queries = config.items("page.queries");
   return {
     queries: queries.map((item) => ({ name: String(item["name"]), query: String(item["query"]) })),
@@ -33,8 +34,4 @@ export function createUiSource(config: Config, logger: Logger): UiSource {
       return Object.hasOwn(all, name) ? all[name] : undefined;
     },
   };
-}
-
-async function loadFiles(): Promise<UiFiles> {
-  return await (await import("./ui-bundle.ts")).loadUiBundle();
 }
