@@ -64,14 +64,23 @@ export type KeyDefinition = readonly [
 ];
 
 interface SettingOptions extends KeyMetadata {
+  /** If omitted, that of EMPTY_DEFAULTS applies. Settings of other types then have none. */
   readonly default?: DefaultText;
   /** The name of the command-line flag, if the setting has one. */
   readonly flag?: string;
 }
 
+/** Texts and lists are empty and switches are off, unless a setting declares otherwise. */
+const EMPTY_DEFAULTS = new Map<KeyType, DefaultText>([
+  ["string", ""],
+  ["secret", ""],
+  ["strings", []],
+  ["bool", "false"],
+]);
+
 /** Declares a setting. */
 export function setting(key: string, type: KeyType, options: SettingOptions): KeyDefinition {
-  const { default: defaultValue, flag = "", ...metadata } = options;
+  const { default: defaultValue = EMPTY_DEFAULTS.get(type), flag = "", ...metadata } = options;
   return [key, type, defaultValue, flag, metadata];
 }
 

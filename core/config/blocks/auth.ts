@@ -12,41 +12,33 @@ const TENANT_LIST = "tenants by id, `*` for all";
 /** The permissions of a credential. */
 const GRANTS: readonly KeyDefinition[] = [
   setting("read", "strings", {
-    default: [],
     description: `Read permission: ${TENANT_LIST}`,
   }),
   setting("write", "strings", {
-    default: [],
     description: `Write permission: ${TENANT_LIST}`,
   }),
   setting("admin", "strings", {
-    default: [],
     description: `Permission to change rules and delete requests: ${TENANT_LIST}, which also allows operator routes`,
   }),
   setting("selectors", "strings", {
-    default: [],
     description:
       'Limits reads to the streams that match any of these selectors, such as `{namespace="shop"}`',
   }),
   setting("rule_namespaces", "strings", {
-    default: [],
     description:
       "Namespaces whose rules may be changed in the tenants of `read`; `selectors` limit those rules",
   }),
   setting("default_tenant", "string", {
-    default: "",
     description: "Tenant of requests without `X-Scope-OrgID`; by default the only tenant listed",
   }),
 ];
 
 const USER: readonly KeyDefinition[] = [
-  setting("name", "string", { default: "", description: "User name" }),
+  setting("name", "string", { description: "User name" }),
   setting("password_hash", "secret", {
-    default: "",
     description: "A bcrypt or argon2 hash, from `lokits hash-password`",
   }),
   setting("password_hash_file", "string", {
-    default: "",
     description: "File that contains the password hash",
   }),
   ...GRANTS,
@@ -54,15 +46,12 @@ const USER: readonly KeyDefinition[] = [
 
 const TOKEN: readonly KeyDefinition[] = [
   setting("name", "string", {
-    default: "",
     description: "Identifies the caller in the server's log",
   }),
   setting("sha256", "secret", {
-    default: "",
     description: "The bearer token's SHA-256 in hex",
   }),
   setting("token_file", "string", {
-    default: "",
     description: "File that contains the bearer token in plain text",
   }),
   ...GRANTS,
@@ -70,20 +59,16 @@ const TOKEN: readonly KeyDefinition[] = [
 
 const CERTIFICATE: readonly KeyDefinition[] = [
   setting("name", "string", {
-    default: "",
     description: "Identifies the caller in the server's log",
   }),
   setting("common_name", "string", {
-    default: "",
     description: "Common name of the certificate's subject",
   }),
   setting("alt_name", "string", {
-    default: "",
     description:
       "A subject alternative name, such as `DNS:host`, `URI:spiffe://…`, `email:…`, `IP:…`",
   }),
   setting("sha256", "string", {
-    default: "",
     description: "The certificate's fingerprint, as openssl prints it",
   }),
   ...GRANTS,
@@ -91,7 +76,6 @@ const CERTIFICATE: readonly KeyDefinition[] = [
 
 const GROUP: readonly KeyDefinition[] = [
   setting("name", "string", {
-    default: "",
     description: "The group's name or ID, as the identity provider reports it",
   }),
   ...GRANTS,
@@ -99,11 +83,9 @@ const GROUP: readonly KeyDefinition[] = [
 
 const JWT: readonly KeyDefinition[] = [
   jwtSetting("issuer", "string", {
-    default: "",
     description: "Required `iss` claim; also used to discover the signing keys",
   }),
   jwtSetting("audience", "strings", {
-    default: [],
     description: "Accepted values of the `aud` claim",
   }),
   jwtSetting("jwks_url", "url", {
@@ -111,11 +93,9 @@ const JWT: readonly KeyDefinition[] = [
     description: "URL of the signing keys; by default from the issuer's OpenID configuration",
   }),
   jwtSetting("jwks_file", "string", {
-    default: "",
     description: "JWKS file with the signing keys",
   }),
   jwtSetting("public_key_file", "string", {
-    default: "",
     description: "PEM file with a single public signing key",
   }),
   jwtSetting("algorithms", "strings", {
@@ -145,15 +125,12 @@ const JWT: readonly KeyDefinition[] = [
       "Lets the claims `email` and `phone_number` give permissions if the token does not say whether they are verified",
   }),
   jwtSetting("read_claim", "string", {
-    default: "",
     description: "Claim that lists tenants with read permission",
   }),
   jwtSetting("write_claim", "string", {
-    default: "",
     description: "Claim that lists tenants with write permission",
   }),
   jwtSetting("admin_claim", "string", {
-    default: "",
     description: "Claim that lists tenants with admin permission",
   }),
   ...GRANTS,
@@ -161,23 +138,18 @@ const JWT: readonly KeyDefinition[] = [
 
 const OIDC: readonly KeyDefinition[] = [
   oidcSetting("issuer", "string", {
-    default: "",
     description: "The OpenID Connect provider through which users log in to the web UI",
   }),
   oidcSetting("client_id", "string", {
-    default: "",
     description: "The client ID that is registered at the provider",
   }),
   oidcSetting("client_secret", "secret", {
-    default: "",
     description: "The client's secret; none for a public client",
   }),
   oidcSetting("client_secret_file", "string", {
-    default: "",
     description: "A file with the client's secret",
   }),
   oidcSetting("ui_url", "string", {
-    default: "",
     description:
       "The address at which browsers open the web UI; the redirect URI is `auth/callback` below it",
   }),
@@ -194,22 +166,18 @@ const OIDC: readonly KeyDefinition[] = [
     description: "Claim that lists the user's groups, for `auth.groups`",
   }),
   oidcSetting("assume_email_verified", "bool", {
-    default: "false",
     description:
       "Lets the claims `email` and `phone_number` give permissions if the provider does not say whether they are verified",
   }),
   oidcSetting("allowed_domains", "strings", {
-    default: [],
     description:
       "If set, only accounts of these domains may log in, by the claim `hd` or a verified address",
   }),
   oidcSetting("session_secret", "secret", {
-    default: "",
     description:
       "Encrypts session cookies: at least 32 random characters, the same on all replicas",
   }),
   oidcSetting("session_secret_file", "string", {
-    default: "",
     description: "A file with the session secret",
   }),
   oidcSetting("session_duration", "duration", {

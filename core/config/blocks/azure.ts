@@ -15,17 +15,14 @@ export function azure(flagPrefix: string): readonly KeyDefinition[] {
       description: "Azure cloud, such as `AzureGlobal`, `AzureChinaCloud` or `AzureUSGovernment`",
     }),
     setting("account_name", "string", {
-      default: "",
       flag: flag("account-name"),
       description: "Storage account",
     }),
     setting("account_key", "secret", {
-      default: "",
       flag: flag("account-key"),
       description: "Shared key of the account",
     }),
     setting("connection_string", "secret", {
-      default: "",
       flag: flag("connection-string"),
       description: "Connection string, instead of account name and key",
       addedInLoki3: true,
@@ -36,55 +33,45 @@ export function azure(flagPrefix: string): readonly KeyDefinition[] {
       description: "Blob container",
     }),
     setting("active_directory_endpoint", "string", {
-      default: "",
       flag: flag("active-directory-endpoint"),
       description: "URL of the token service; by default it depends on `environment`",
       addedInLoki3: true,
     }),
     setting("endpoint_suffix", "string", {
-      default: "",
       flag: flag("endpoint-suffix"),
       description:
         "Domain that follows the account name in the host name; by default that of the Azure cloud",
     }),
     setting("use_managed_identity", "bool", {
-      default: "false",
       flag: flag("use-managed-identity"),
       description: "Authenticates with the machine's managed identity",
     }),
     setting("use_federated_token", "bool", {
-      default: "false",
       flag: flag("use-federated-token"),
       description: "Authenticates with workload identity",
     }),
     setting("use_default_credentials", "bool", {
-      default: "false",
       description:
         "Without other credentials, use those of the environment: a service principal, workload identity, or the managed identity",
       lokitsOnly: true,
     }),
     setting("user_assigned_id", "string", {
-      default: "",
       flag: flag("user-assigned-id"),
       description: "Client ID of a user-assigned managed identity",
     }),
     setting("use_service_principal", "bool", {
-      default: "false",
       flag: flag("use-service-principal"),
       description: "Authenticates with `client_id`, `client_secret` and `tenant_id`",
     }),
     setting("client_id", "string", {
-      default: "",
       flag: flag("client-id"),
       description: "Application ID of the service principal",
     }),
     setting("client_secret", "secret", {
-      default: "",
       flag: flag("client-secret"),
       description: "Secret of the service principal",
     }),
     setting("tenant_id", "string", {
-      default: "",
       flag: flag("tenant-id"),
       description: "Directory ID of the service principal",
     }),

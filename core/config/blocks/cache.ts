@@ -18,7 +18,6 @@ export function cache(
   const flagged = withFlagPrefix(flagPrefix);
   return [
     setting("enable_fifocache", "bool", {
-      default: "false",
       flag: `${flagPrefix}cache.enable-fifocache`,
       ignored: ignoredReason,
       removedInLoki3: true,
@@ -61,7 +60,6 @@ export function cache(
       loki3Default: "5",
     }),
     setting("memcached_client.host", "string", {
-      default: "",
       flag: `${flagPrefix}memcached.hostname`,
       description: "Host name for SRV discovery of memcached servers, if `addresses` is empty",
     }),
@@ -71,7 +69,6 @@ export function cache(
       description: "Service name in the SRV record that lists the memcached servers",
     }),
     setting("memcached_client.addresses", "string", {
-      default: "",
       flag: `${flagPrefix}memcached.addresses`,
       description:
         "memcached servers, separated by commas; `dns+` and `dnssrv+` prefixes are resolved",
@@ -122,7 +119,6 @@ export function cache(
       under("memcached_client", tls(`${flagPrefix}memcached.`, ignoredReason)),
     ),
     flagged("embedded_cache.enabled", "bool", {
-      default: "false",
       ignored: ignoredReason,
     }),
     flagged("embedded_cache.max_size_mb", "int", {
@@ -178,7 +174,6 @@ export function cache(
       removedInLoki3: true,
     }),
     setting("memcached_client.tls_enabled", "bool", {
-      default: "false",
       flag: `${flagPrefix}memcached.tls-enabled`,
       description: "Connects with TLS",
       addedInLoki3: true,

@@ -6,12 +6,10 @@ import { type KeyDefinition, setting } from "../key-definition.ts";
 
 export const CLUSTER_AUTH: readonly KeyDefinition[] = [
   setting("secret", "secret", {
-    default: "",
     flag: "cluster-auth.secret",
     description: "The secret that all members share, at least 20 characters",
   }),
   setting("secret_file", "string", {
-    default: "",
     flag: "cluster-auth.secret-file",
     description:
       "File with the secret on its first line, read at startup. Secrets on further lines are also accepted, which allows rotation",

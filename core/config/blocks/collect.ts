@@ -3,13 +3,11 @@ import { type KeyDefinition, setting } from "../key-definition.ts";
 
 export const COLLECT: readonly KeyDefinition[] = [
   setting("sources", "strings", {
-    default: [],
     flag: "collect",
     description:
       "Logs of this host to collect: docker, docker:ADDRESS, journal, journal:DIRECTORY or a glob",
   }),
   setting("tenant", "string", {
-    default: "",
     flag: "collect.tenant",
     description: "Tenant of the collected logs; required with auth_enabled",
   }),

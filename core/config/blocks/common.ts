@@ -18,7 +18,6 @@ const UNSUPPORTED_PROVIDER = "use the service's S3 API, configured as s3";
 
 export const COMMON: readonly KeyDefinition[] = [
   flagged("path_prefix", "string", {
-    default: "",
     description:
       "Data directory. The WAL, index cache and working directories default to paths below it",
   }),
@@ -29,18 +28,15 @@ export const COMMON: readonly KeyDefinition[] = [
   ...under("storage.bos", BOS),
   ignored("storage.swift", UNSUPPORTED_PROVIDER),
   setting("storage.filesystem.chunks_directory", "string", {
-    default: "",
     flag: "common.storage.filesystem.chunk-directory",
     description: "Directory that serves as the object store",
   }),
   flagged("storage.filesystem.rules_directory", "string", {
-    default: "",
     description: "Directory of rule files, with one subdirectory per tenant",
   }),
   ...under("storage.hedging", hedging("common.storage.")),
   ignored("storage.cos", UNSUPPORTED_PROVIDER),
   setting("persist_tokens", "bool", {
-    default: "false",
     description:
       "Saves ring tokens in the data directory, so that a restarted member keeps its position",
   }),
@@ -50,20 +46,16 @@ export const COMMON: readonly KeyDefinition[] = [
   }),
   ...under("ring", ring("common.storage.ring.")),
   setting("instance_interface_names", "strings", {
-    default: [],
     description: "Network interfaces searched for the address to advertise",
   }),
   setting("instance_addr", "string", {
-    default: "",
     description:
       "Address advertised to other members; taken from the network interfaces unless set",
   }),
   flagged("compactor_address", "string", {
-    default: "",
     description: "HTTP URL of the compactor, from which other roles fetch delete requests",
   }),
   flagged("compactor_grpc_address", "string", {
-    default: "",
     description: "gRPC address of the compactor; preferred to `compactor_address`",
   }),
   ...under("storage.congestion_control", congestionControl("common.storage.congestion-control.")),
@@ -83,7 +75,6 @@ export const COMMON: readonly KeyDefinition[] = [
     addedInLoki3: true,
   }),
   flagged("scratch_path", "string", {
-    default: "",
     ignored: "lokits needs no scratch directory",
     addedInLoki3: true,
   }),

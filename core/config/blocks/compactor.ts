@@ -15,13 +15,11 @@ const COMPACTED_IN_PLACE =
 
 export const COMPACTOR: readonly KeyDefinition[] = [
   flagged("working_directory", "string", {
-    default: "",
     description:
       "Directory for the local copy of delete requests, for index files that do not fit in memory, and for pending work left by Loki",
     loki3Default: "/var/loki/compactor",
   }),
   flagged("shared_store", "string", {
-    default: "",
     ignored: COMPACTED_IN_PLACE,
     removedInLoki3: true,
   }),
@@ -40,7 +38,6 @@ export const COMPACTOR: readonly KeyDefinition[] = [
     description: "Interval of retention and delete processing; 0 for every pass",
   }),
   flagged("retention_enabled", "bool", {
-    default: "false",
     description: "Applies retention and accepts delete requests",
   }),
   flagged("retention_delete_delay", "duration", {
@@ -63,13 +60,11 @@ export const COMPACTOR: readonly KeyDefinition[] = [
     lokitsOnly: true,
   }),
   flagged("retention_confirm", "bool", {
-    default: "false",
     description:
       "Confirms the retention periods that are configured at the next start. A shorter period needs this, and so does a first period for a store that has lines. Until then it is not applied, and the log reports what it would delete. To confirm another change, run one pass without this setting first",
     lokitsOnly: true,
   }),
   flagged("take_over_bucket", "bool", {
-    default: "false",
     description:
       "Lets a server without schema_config compact a bucket that another program wrote. It is needed until the first compaction",
     lokitsOnly: true,
@@ -98,7 +93,6 @@ export const COMPACTOR: readonly KeyDefinition[] = [
     lokitsOnly: true,
   }),
   flagged("delete_request_store", "string", {
-    default: "",
     description: "Store that holds delete requests, such as `s3` or `filesystem`",
   }),
   flagged("delete_batch_size", "int", {
@@ -125,7 +119,7 @@ export const COMPACTOR: readonly KeyDefinition[] = [
   ...under("compactor_ring", ring("compactor.ring.")),
   ...under("compactor_ring", undocumentedRingSizes("1")),
   // A deprecated field that appears in every configuration that Loki prints.
-  setting("_", "bool", { default: "false", undocumented: true, ignored: "Loki ignores it too" }),
+  setting("_", "bool", { undocumented: true, ignored: "Loki ignores it too" }),
   flagged("tables_to_compact", "int", {
     default: "0",
     description: "Limit on tables per pass, newest first; 0 for all",
@@ -135,7 +129,6 @@ export const COMPACTOR: readonly KeyDefinition[] = [
     description: "Number of newest tables that a pass leaves alone",
   }),
   setting("deletion_mode", "string", {
-    default: "",
     ignored: "use limits_config.deletion_mode",
     removedInLoki3: true,
   }),
@@ -157,7 +150,6 @@ export const COMPACTOR: readonly KeyDefinition[] = [
     addedInLoki3: true,
   }),
   setting("backup_delete_request_store_db_type", "string", {
-    default: "",
     flag: "compactor.delete-request-store.backup-db-type",
     ignored: "delete requests are stored as separate objects in compactor.delete_request_store",
     addedInLoki3: true,
@@ -198,7 +190,6 @@ export const COMPACTOR: readonly KeyDefinition[] = [
     addedInLoki3: true,
   }),
   flagged("deletion_marker_object_store_prefix", "string", {
-    default: "",
     description: "Prefix from which Loki's retention markers are imported",
     addedInLoki3: true,
   }),

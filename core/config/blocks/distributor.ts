@@ -26,7 +26,6 @@ export const DISTRIBUTOR: readonly KeyDefinition[] = [
     description: "Timeout for fetching stream rates from an ingester",
   }),
   flagged("rate_store.debug", "bool", {
-    default: "false",
     ignored: UNUSED_BY_SCHEDULING,
   }),
   flagged("write_failures_logging.rate", "size", {
@@ -34,7 +33,6 @@ export const DISTRIBUTOR: readonly KeyDefinition[] = [
     ignored: REJECTIONS_ALWAYS_LOGGED,
   }),
   flagged("write_failures_logging.add_insights_label", "bool", {
-    default: "false",
     ignored: REJECTIONS_ALWAYS_LOGGED,
   }),
   flagged("push_worker_count", "int", {
@@ -77,7 +75,6 @@ export const DISTRIBUTOR: readonly KeyDefinition[] = [
     addedInLoki3: true,
   }),
   flagged("kafka_writes_enabled", "bool", {
-    default: "false",
     ignored: DIRECT_WRITES,
     addedInLoki3: true,
   }),
@@ -87,22 +84,18 @@ export const DISTRIBUTOR: readonly KeyDefinition[] = [
     addedInLoki3: true,
   }),
   flagged("ingest_limits_enabled", "bool", {
-    default: "false",
     ignored: DIRECT_WRITES,
     addedInLoki3: true,
   }),
   flagged("ingest_limits_dry_run_enabled", "bool", {
-    default: "false",
     ignored: DIRECT_WRITES,
     addedInLoki3: true,
   }),
   flagged("dataobj_tee.enabled", "bool", {
-    default: "false",
     ignored: DIRECT_WRITES,
     addedInLoki3: true,
   }),
   flagged("dataobj_tee.topic", "string", {
-    default: "",
     ignored: DIRECT_WRITES,
     addedInLoki3: true,
   }),
@@ -117,7 +110,6 @@ export const DISTRIBUTOR: readonly KeyDefinition[] = [
     addedInLoki3: true,
   }),
   flagged("dataobj_tee.debug_metrics_enabled", "bool", {
-    default: "false",
     ignored: DIRECT_WRITES,
     addedInLoki3: true,
   }),

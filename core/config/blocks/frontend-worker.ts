@@ -8,12 +8,10 @@ import { UNUSED_BY_SCHEDULING } from "./shared-reasons.ts";
 
 export const FRONTEND_WORKER: readonly KeyDefinition[] = [
   setting("frontend_address", "string", {
-    default: "",
     flag: "querier.frontend-address",
     description: "gRPC address of the frontends from which a querier takes work",
   }),
   setting("scheduler_address", "string", {
-    default: "",
     flag: "querier.scheduler-address",
     description: "gRPC address of the schedulers from which a querier takes work",
   }),
@@ -35,7 +33,6 @@ export const FRONTEND_WORKER: readonly KeyDefinition[] = [
     removedInLoki3: true,
   }),
   setting("id", "string", {
-    default: "",
     flag: "querier.id",
     description: "This querier's name in the queue; the host name unless set",
   }),

@@ -26,7 +26,6 @@ export const FRONTEND: readonly KeyDefinition[] = [
     description: "Largest query request body, in bytes",
   }),
   flagged("query_stats_enabled", "bool", {
-    default: "false",
     ignored: UNUSED_BY_FRONTEND,
   }),
   setting("max_outstanding_per_tenant", "int", {
@@ -40,7 +39,6 @@ export const FRONTEND: readonly KeyDefinition[] = [
     ignored: UNUSED_BY_FRONTEND,
   }),
   flagged("scheduler_address", "string", {
-    default: "",
     description: "gRPC address of the query schedulers",
   }),
   flagged("scheduler_dns_lookup_period", "duration", {
@@ -57,7 +55,6 @@ export const FRONTEND: readonly KeyDefinition[] = [
     ignored: UNUSED_BY_FRONTEND,
   }),
   flagged("instance_interface_names", "strings", {
-    default: [],
     description: "Network interfaces searched for the address to advertise",
   }),
   flagged("strict_queries", "bool", {
@@ -67,17 +64,14 @@ export const FRONTEND: readonly KeyDefinition[] = [
     lokitsOnly: true,
   }),
   setting("compress_responses", "bool", {
-    default: "false",
     flag: "querier.compress-http-responses",
     description: "Compresses HTTP responses for clients that accept it",
     loki3Default: "true",
   }),
   flagged("downstream_url", "string", {
-    default: "",
     description: "Sends queries to this HTTP URL instead of a queue",
   }),
   flagged("tail_proxy_url", "string", {
-    default: "",
     description: "URL of the querier that serves live tails",
   }),
   ...under(
@@ -85,12 +79,10 @@ export const FRONTEND: readonly KeyDefinition[] = [
     ignoreAll(UNUSED_BY_FRONTEND, tls("frontend.tail-tls-config.", UNUSED_BY_FRONTEND)),
   ),
   flagged("log_query_request_headers", "string", {
-    default: "",
     ignored: UNUSED_BY_FRONTEND,
     addedInLoki3: true,
   }),
   flagged("instance_enable_ipv6", "bool", {
-    default: "false",
     ignored: IPV6_ALWAYS_ON,
     addedInLoki3: true,
   }),
@@ -100,7 +92,6 @@ export const FRONTEND: readonly KeyDefinition[] = [
     addedInLoki3: true,
   }),
   setting("address", "string", {
-    default: "",
     flag: "frontend.instance-addr",
     description:
       "Address to which queriers send results; taken from the network interfaces unless set",
@@ -113,7 +104,6 @@ export const FRONTEND: readonly KeyDefinition[] = [
     undocumented: true,
   }),
   setting("support_parquet_encoding", "bool", {
-    default: "false",
     ignored: UNUSED_BY_FRONTEND,
     addedInLoki3: true,
   }),

@@ -8,23 +8,18 @@ const flagged = withFlagPrefix("gateway.");
 
 export const GATEWAY: readonly KeyDefinition[] = [
   flagged("distributor_url", "string", {
-    default: "",
     description: "URL to which the gateway forwards pushes",
   }),
   flagged("query_frontend_url", "string", {
-    default: "",
     description: "URL to which the gateway forwards queries",
   }),
   flagged("querier_url", "string", {
-    default: "",
     description: "URL to which the gateway forwards live tails",
   }),
   flagged("ruler_url", "string", {
-    default: "",
     description: "URL to which the gateway forwards the rules API",
   }),
   flagged("compactor_url", "string", {
-    default: "",
     description: "URL to which the gateway forwards delete requests",
   }),
 ];

@@ -10,17 +10,14 @@ export function gcs(flagPrefix: string): readonly KeyDefinition[] {
   const flagged = withFlagPrefix(`${flagPrefix}gcs.`);
   return [
     setting("bucket_name", "string", {
-      default: "",
       flag: `${flagPrefix}gcs.bucketname`,
       description: "Name of the bucket",
     }),
     flagged("endpoint", "string", {
-      default: "",
       description: "Address of the storage service, if not the provider's default",
       addedInLoki3: true,
     }),
     flagged("service_account", "secret", {
-      default: "",
       description:
         "Content of a service account's JSON key; empty for application default credentials",
     }),

@@ -22,7 +22,6 @@ export function grpcClient(flagPrefix: string, ignoredReason: string): readonly 
       description: "Largest gRPC request sent, in bytes",
     }),
     flagged("grpc_compression", "string", {
-      default: "",
       description: "Compression of gRPC requests, such as `gzip`; empty for none",
     }),
     setting("rate_limit", "float", {
@@ -36,7 +35,6 @@ export function grpcClient(flagPrefix: string, ignoredReason: string): readonly 
       ignored: ignoredReason,
     }),
     flagged("backoff_on_ratelimits", "bool", {
-      default: "false",
       ignored: ignoredReason,
     }),
     ...under("backoff_config", ignoreAll(ignoredReason, backoff(flagPrefix))),
@@ -50,12 +48,10 @@ export function grpcClient(flagPrefix: string, ignoredReason: string): readonly 
       ignored: ignoredReason,
     }),
     setting("use_gzip_compression", "bool", {
-      default: "false",
       ignored: ignoredReason,
       onlyInReleases: "1.x to 2.2",
     }),
     flagged("tls_enabled", "bool", {
-      default: "false",
       description: "Connects with TLS",
     }),
     ...tls(flagPrefix, ignoredReason),
@@ -72,7 +68,6 @@ export function grpcClient(flagPrefix: string, ignoredReason: string): readonly 
       ignored: ignoredReason,
     }),
     flagged("cluster_validation.label", "string", {
-      default: "",
       ignored: ignoredReason,
       addedInLoki3: true,
     }),
@@ -84,12 +79,10 @@ export function tls(flagPrefix: string, ignoredReason: string): readonly KeyDefi
   return [
     ...tlsIdentity(flagPrefix),
     setting("tls_cipher_suites", "string", {
-      default: "",
       flag: `${flagPrefix}tls-cipher-suites`,
       ignored: ignoredReason,
     }),
     setting("tls_min_version", "string", {
-      default: "",
       flag: `${flagPrefix}tls-min-version`,
       ignored: ignoredReason,
     }),
@@ -101,23 +94,18 @@ export function tlsIdentity(flagPrefix: string): readonly KeyDefinition[] {
   const flagged = withFlagPrefix(flagPrefix);
   return [
     flagged("tls_cert_path", "string", {
-      default: "",
       description: "PEM file with the certificate presented to the peer",
     }),
     flagged("tls_key_path", "string", {
-      default: "",
       description: "PEM file with the private key for `tls_cert_path`",
     }),
     flagged("tls_ca_path", "string", {
-      default: "",
       description: "PEM file with the CA certificates used to verify the peer",
     }),
     flagged("tls_server_name", "string", {
-      default: "",
       description: "Name expected in the peer's certificate, if not its host name",
     }),
     flagged("tls_insecure_skip_verify", "bool", {
-      default: "false",
       description: "Accepts any certificate from the peer. Unsafe outside tests",
     }),
   ];

@@ -23,11 +23,9 @@ export function hedging(flagPrefix: string): readonly KeyDefinition[] {
 export function congestionControl(flagPrefix: string): readonly KeyDefinition[] {
   return markAll({ ignored: NO_HEDGING, addedInLoki3: true }, [
     setting("enabled", "bool", {
-      default: "false",
       flag: `${flagPrefix}enabled`,
     }),
     setting("controller.strategy", "string", {
-      default: "",
       flag: `${flagPrefix}strategy`,
     }),
     setting("controller.aimd.start", "int", {
@@ -43,7 +41,6 @@ export function congestionControl(flagPrefix: string): readonly KeyDefinition[] 
       flag: `${flagPrefix}strategy.aimd.backoff-factor`,
     }),
     setting("retry.strategy", "string", {
-      default: "",
       flag: `${flagPrefix}retry.strategy`,
     }),
     setting("retry.limit", "int", {
@@ -54,7 +51,6 @@ export function congestionControl(flagPrefix: string): readonly KeyDefinition[] 
     setting("hedging.config.up_to", "int", {}),
     setting("hedging.config.max_per_second", "int", {}),
     setting("hedging.strategy", "string", {
-      default: "",
       flag: `${flagPrefix}hedge.strategy`,
     }),
   ]);

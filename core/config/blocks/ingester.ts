@@ -38,12 +38,10 @@ export const INGESTER: readonly KeyDefinition[] = [
       "Number of ring members responsible for each key; for ingesters, the copies of each line",
   }),
   setting("lifecycler.ring.zone_awareness_enabled", "bool", {
-    default: "false",
     flag: "distributor.zone-awareness-enabled",
     description: "Places replicas in different zones",
   }),
   setting("lifecycler.ring.excluded_zones", "string", {
-    default: "",
     flag: "distributor.excluded-zones",
     description: "Zones whose ingesters are not used, separated by commas",
   }),
@@ -80,12 +78,10 @@ export const INGESTER: readonly KeyDefinition[] = [
     description: "How long a cluster's ingester must be healthy before `/ready` succeeds",
   }),
   setting("lifecycler.interface_names", "strings", {
-    default: [],
     flag: "ingester.lifecycler.interface",
     description: "Network interfaces searched for the address to advertise",
   }),
   setting("lifecycler.enable_inet6", "bool", {
-    default: "false",
     flag: "ingester.enable-inet6",
     ignored: IPV6_ALWAYS_ON,
   }),
@@ -95,12 +91,10 @@ export const INGESTER: readonly KeyDefinition[] = [
     ignored: UNUSED_BY_INGESTER,
   }),
   setting("lifecycler.tokens_file_path", "string", {
-    default: "",
     flag: "ingester.tokens-file-path",
     description: "File that keeps this member's ring tokens across restarts",
   }),
   setting("lifecycler.availability_zone", "string", {
-    default: "",
     flag: "ingester.availability-zone",
     description: "This member's zone",
   }),
@@ -122,7 +116,6 @@ export const INGESTER: readonly KeyDefinition[] = [
     description: "Readiness at start requires all ring members to be healthy, not only this one",
   }),
   setting("lifecycler.address", "string", {
-    default: "",
     flag: "ingester.lifecycler.addr",
     description:
       "Address advertised to other members; taken from the network interfaces unless set",
@@ -132,7 +125,6 @@ export const INGESTER: readonly KeyDefinition[] = [
     description: "Port advertised to other members; 0 for the gRPC port",
   }),
   setting("lifecycler.id", "string", {
-    default: "",
     flag: "ingester.lifecycler.ID",
     description: "This member's name in the ring; the host name unless set",
   }),
@@ -185,7 +177,6 @@ export const INGESTER: readonly KeyDefinition[] = [
       "A chunk is due when it spans this much time, and a small one may wait an eighth longer. Half of this value is how far a line may lag behind the newest line of its stream",
   }),
   flagged("accept_late_lines", "bool", {
-    default: "false",
     description:
       "Accepts lines that are more than half of `max_chunk_age` behind the newest line of their stream, and stores them in separate chunks. On in the default server",
     lokitsOnly: true,
@@ -197,7 +188,6 @@ export const INGESTER: readonly KeyDefinition[] = [
     lokitsOnly: true,
   }),
   flagged("autoforget_unhealthy", "bool", {
-    default: "false",
     description: "Removes ingesters from the ring after `heartbeat_timeout`",
   }),
   flagged("sync_period", "duration", {
@@ -265,7 +255,6 @@ export const INGESTER: readonly KeyDefinition[] = [
       "a live tail that falls behind reports its dropped lines, whatever the number of streams",
   }),
   flagged("shutdown_marker_path", "string", {
-    default: "",
     description: "Directory of the marker that `/ingester/prepare_shutdown` writes",
   }),
   ...markAll(
@@ -286,7 +275,6 @@ export const INGESTER: readonly KeyDefinition[] = [
     addedInLoki3: true,
   }),
   flagged("delegate_stream_limits_enabled", "bool", {
-    default: "false",
     ignored: NO_DELEGATION,
     addedInLoki3: true,
   }),

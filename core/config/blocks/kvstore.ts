@@ -14,19 +14,16 @@ export function ring(flagPrefix: string): readonly KeyDefinition[] {
     ...under("kvstore", kvstore(flagPrefix)),
     ...heartbeat(flagPrefix, "15s"),
     setting("tokens_file_path", "string", {
-      default: "",
       flag: `${flagPrefix}tokens-file-path`,
       description: "File that keeps this member's ring tokens across restarts",
     }),
     setting("zone_awareness_enabled", "bool", {
-      default: "false",
       flag: `${flagPrefix}zone-awareness-enabled`,
       description: "Places replicas in different zones",
     }),
     ...instance(flagPrefix),
     interfaceNames(flagPrefix),
     setting("instance_availability_zone", "string", {
-      default: "",
       flag: `${flagPrefix}instance-availability-zone`,
       description: "This member's zone",
     }),
@@ -78,7 +75,6 @@ function instance(flagPrefix: string): readonly KeyDefinition[] {
   const flagged = withFlagPrefix(flagPrefix);
   return [
     flagged("instance_id", "string", {
-      default: "",
       description: "This member's name in the ring; the host name unless set",
     }),
     flagged("instance_port", "int", {
@@ -86,12 +82,10 @@ function instance(flagPrefix: string): readonly KeyDefinition[] {
       description: "Port advertised to other members; 0 for the gRPC port",
     }),
     flagged("instance_addr", "string", {
-      default: "",
       description:
         "Address advertised to other members; taken from the network interfaces unless set",
     }),
     flagged("instance_enable_ipv6", "bool", {
-      default: "false",
       ignored: IPV6_ALWAYS_ON,
     }),
   ];
@@ -99,7 +93,6 @@ function instance(flagPrefix: string): readonly KeyDefinition[] {
 
 function interfaceNames(flagPrefix: string): KeyDefinition {
   return setting("instance_interface_names", "strings", {
-    default: [],
     flag: `${flagPrefix}instance-interface-names`,
     description: "Network interfaces searched for the address to advertise",
   });
@@ -129,15 +122,12 @@ export function kvstore(
     ...under("consul", consul(`${backendFlagPrefix}consul.`)),
     ...under("etcd", etcd(`${backendFlagPrefix}etcd.`)),
     flagged("multi.primary", "string", {
-      default: "",
       ignored: SINGLE_RING_STORE,
     }),
     flagged("multi.secondary", "string", {
-      default: "",
       ignored: SINGLE_RING_STORE,
     }),
     flagged("multi.mirror_enabled", "bool", {
-      default: "false",
       ignored: SINGLE_RING_STORE,
     }),
     flagged("multi.mirror_timeout", "duration", {
@@ -156,7 +146,6 @@ function consul(flagPrefix: string): readonly KeyDefinition[] {
       description: "Consul's `host:port`",
     }),
     flagged("acl_token", "secret", {
-      default: "",
       description: "Consul ACL token; empty to take it from Consul's environment variables",
     }),
     setting("http_client_timeout", "duration", {
@@ -165,7 +154,6 @@ function consul(flagPrefix: string): readonly KeyDefinition[] {
       description: "Timeout of a request to Consul",
     }),
     flagged("consistent_reads", "bool", {
-      default: "false",
       description: "Uses Consul's consistent read mode",
     }),
     flagged("watch_rate_limit", "float", {
@@ -187,7 +175,6 @@ function etcd(flagPrefix: string): readonly KeyDefinition[] {
   const flagged = withFlagPrefix(flagPrefix);
   return [
     flagged("endpoints", "strings", {
-      default: [],
       description: "Addresses of the etcd servers",
     }),
     flagged("dial_timeout", "duration", {
@@ -199,16 +186,13 @@ function etcd(flagPrefix: string): readonly KeyDefinition[] {
       ignored: SINGLE_RING_STORE,
     }),
     flagged("tls_enabled", "bool", {
-      default: "false",
       description: "Connects with TLS",
     }),
     ...tls(flagPrefix, SINGLE_RING_STORE),
     flagged("username", "string", {
-      default: "",
       description: "User name for etcd",
     }),
     flagged("password", "secret", {
-      default: "",
       description: "Password for etcd",
     }),
   ];

@@ -25,7 +25,7 @@ const NO_PATTERN_STORE = "patterns are not persisted";
 const STORE_WIDE_ENCRYPTION = "encryption is set for the whole store, in storage_config";
 
 const RETENTION_RULE: readonly KeyDefinition[] = [
-  setting("selector", "string", { default: "", description: "Streams that the rule applies to" }),
+  setting("selector", "string", { description: "Streams that the rule applies to" }),
   setting("priority", "int", {
     default: "0",
     description: "The highest priority wins; on a tie, the shortest period",
@@ -37,13 +37,11 @@ const RETENTION_RULE: readonly KeyDefinition[] = [
 ];
 
 const BLOCKED_QUERY: readonly KeyDefinition[] = [
-  setting("pattern", "string", { default: "", description: "Text of the query" }),
+  setting("pattern", "string", { description: "Text of the query" }),
   setting("regex", "bool", {
-    default: "false",
     description: "Treats `pattern` as a regular expression",
   }),
   setting("types", "strings", {
-    default: [],
     description: "Blocks only these query types: `metric`, `filter`, `limited`",
     acceptsCommas: true,
   }),
@@ -95,11 +93,9 @@ const BASE_LIMITS: readonly KeyDefinition[] = [
     undocumented: true,
   }),
   setting("ruler_remote_write_disabled", "bool", {
-    default: "false",
     description: "Turns remote write off for the tenant",
   }),
   setting("ruler_remote_write_url", "string", {
-    default: "",
     description: "Overrides the remote write URL",
   }),
   setting("ruler_remote_write_timeout", "span", {
@@ -127,27 +123,21 @@ const BASE_LIMITS: readonly KeyDefinition[] = [
     description: "Overrides the longest retry delay",
   }),
   setting("ruler_remote_write_queue_retry_on_ratelimit", "bool", {
-    default: "false",
     description: "Retries remote write after status 429",
   }),
   setting("ruler_remote_write_sigv4_config.region", "string", {
-    default: "",
     description: "AWS region for signing remote write requests",
   }),
   setting("ruler_remote_write_sigv4_config.access_key", "secret", {
-    default: "",
     description: "AWS access key ID for signing; empty for the default credential chain",
   }),
   setting("ruler_remote_write_sigv4_config.secret_key", "secret", {
-    default: "",
     description: "AWS secret access key for signing",
   }),
   setting("ruler_remote_write_sigv4_config.profile", "string", {
-    default: "",
     description: "AWS profile that supplies the credentials",
   }),
   setting("ruler_remote_write_sigv4_config.role_arn", "string", {
-    default: "",
     description: "AWS role to assume for signing",
   }),
   setting("ruler_remote_write_config", "free", {
@@ -166,7 +156,6 @@ const BASE_LIMITS: readonly KeyDefinition[] = [
     { description: "Retention periods for selected streams, which override `retention_period`" },
   ),
   setting("per_tenant_override_config", "string", {
-    default: "",
     flag: "limits.per-user-override-config",
     description: "Older form of `runtime_config.file`",
   }),
@@ -175,7 +164,7 @@ const BASE_LIMITS: readonly KeyDefinition[] = [
     flag: "limits.per-user-override-period",
     description: "Older form of `runtime_config.period`",
   }),
-  setting("allow_deletes", "bool", { default: "false", ignored: "replaced by deletion_mode" }),
+  setting("allow_deletes", "bool", { ignored: "replaced by deletion_mode" }),
   setting("blocked_queries", { list: BLOCKED_QUERY }, { description: "Queries to reject" }),
 ];
 
@@ -207,16 +196,13 @@ const BLOOM_KEY_NAMES = [
 
 const OTLP_RULE: readonly KeyDefinition[] = [
   setting("action", "string", {
-    default: "",
     description:
       "What the attributes become: `index_label` (not for scope attributes), `structured_metadata` or `drop`",
   }),
   setting("attributes", "strings", {
-    default: [],
     description: "Attribute names that the rule matches",
   }),
   setting("regex", "string", {
-    default: "",
     description: "Regular expression that a whole attribute name must match",
   }),
 ];
@@ -228,7 +214,6 @@ const LOKI_3_LIMITS: readonly KeyDefinition[] = [
       "Structured metadata to extract on ingestion: for each name, the fields to take it from",
   }),
   setting("use_owned_stream_count", "bool", {
-    default: "false",
     flag: "ingester.use-owned-stream-count",
     ignored: "all streams in memory count",
   }),
@@ -237,7 +222,6 @@ const LOKI_3_LIMITS: readonly KeyDefinition[] = [
     ignored: AUTOMATIC_SHARDS,
   }),
   setting("tsdb_precompute_chunks", "bool", {
-    default: "false",
     flag: "querier.tsdb-precompute-chunks",
     ignored: AUTOMATIC_SHARDS,
   }),
@@ -277,7 +261,6 @@ const LOKI_3_LIMITS: readonly KeyDefinition[] = [
     ignored: ONE_QUEUE,
   }),
   setting("shard_streams.time_sharding_enabled", "bool", {
-    default: "false",
     flag: "shard-streams.time-sharding-enabled",
     description:
       "Puts old lines in streams with a `__time_shard__` label, so that they are not rejected as too far behind",
@@ -293,7 +276,6 @@ const LOKI_3_LIMITS: readonly KeyDefinition[] = [
     ignored: "use index_gateway_shard_size",
   }),
   setting("otlp_config.resource_attributes.ignore_defaults", "bool", {
-    default: "false",
     description: "Ignores the distributor's list of resource attributes that become labels",
   }),
   setting(
@@ -312,7 +294,6 @@ const LOKI_3_LIMITS: readonly KeyDefinition[] = [
     { description: "Rules for log record attributes; the first match applies" },
   ),
   setting("otlp_config.severity_text_as_label", "bool", {
-    default: "false",
     description: "Makes a record's severity text a stream label",
   }),
   setting("block_ingestion_policy_until", "free", {
@@ -340,20 +321,16 @@ const LOKI_3_LIMITS: readonly KeyDefinition[] = [
     ignored: WHOLE_LINES,
   }),
   flagged("pattern_ingester_tokenizable_json_fields_append", "string", {
-    default: "",
     ignored: WHOLE_LINES,
   }),
   flagged("pattern_ingester_tokenizable_json_fields_delete", "string", {
-    default: "",
     ignored: WHOLE_LINES,
   }),
   setting("metric_aggregation_enabled", "bool", {
-    default: "false",
     flag: "limits.aggregation-enabled",
     ignored: NO_PATTERN_STORE,
   }),
   flagged("pattern_persistence_enabled", "bool", {
-    default: "false",
     ignored: NO_PATTERN_STORE,
   }),
   flagged("pattern_persistence_granularity", "span", {
@@ -372,15 +349,12 @@ const LOKI_3_LIMITS: readonly KeyDefinition[] = [
     setting(`bloom_${name}`, "free", { ignored: "lokits builds no blooms" }),
   ),
   setting("s3_sse_type", "string", {
-    default: "",
     ignored: STORE_WIDE_ENCRYPTION,
   }),
   setting("s3_sse_kms_key_id", "string", {
-    default: "",
     ignored: STORE_WIDE_ENCRYPTION,
   }),
   setting("s3_sse_kms_encryption_context", "string", {
-    default: "",
     ignored: STORE_WIDE_ENCRYPTION,
   }),
   flagged("max_scan_task_parallelism", "int", {
@@ -388,11 +362,9 @@ const LOKI_3_LIMITS: readonly KeyDefinition[] = [
     ignored: ONE_ENGINE,
   }),
   flagged("debug_engine_tasks", "bool", {
-    default: "false",
     ignored: ONE_ENGINE,
   }),
   flagged("debug_engine_streams", "bool", {
-    default: "false",
     ignored: ONE_ENGINE,
   }),
 ];

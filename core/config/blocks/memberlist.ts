@@ -12,7 +12,6 @@ const UNUSED_BY_MEMBERLIST = "memberlist does not use it";
 
 export const MEMBERLIST: readonly KeyDefinition[] = [
   setting("node_name", "string", {
-    default: "",
     flag: "memberlist.nodename",
     description: "This member's gossip name; the host name unless set",
   }),
@@ -55,7 +54,6 @@ export const MEMBERLIST: readonly KeyDefinition[] = [
     description: "Compresses gossip messages",
   }),
   flagged("advertise_addr", "string", {
-    default: "",
     description: "Gossip address advertised to other members",
   }),
   flagged("advertise_port", "int", {
@@ -63,17 +61,14 @@ export const MEMBERLIST: readonly KeyDefinition[] = [
     description: "Gossip port advertised; the bound port unless set",
   }),
   flagged("cluster_label", "string", {
-    default: "",
     description:
       "Label on all gossip. Messages with another label are rejected, which keeps clusters apart",
   }),
   flagged("cluster_label_verification_disabled", "bool", {
-    default: "false",
     description:
       "Accepts messages with any cluster label, so that `cluster_label` can be changed in a running cluster",
   }),
   setting("join_members", "strings", {
-    default: [],
     flag: "memberlist.join",
     description:
       "Members to contact at start: `host[:port]`, optionally with a `dns+` or `dnssrv+` prefix",
@@ -91,7 +86,6 @@ export const MEMBERLIST: readonly KeyDefinition[] = [
     description: "Number of attempts to join",
   }),
   setting("abort_if_cluster_join_fails", "bool", {
-    default: "false",
     flag: "memberlist.abort-if-join-fails",
     description: "Exits if no member could be joined",
   }),
@@ -112,7 +106,6 @@ export const MEMBERLIST: readonly KeyDefinition[] = [
     ignored: UNUSED_BY_MEMBERLIST,
   }),
   flagged("bind_addr", "strings", {
-    default: [],
     description: "Addresses of the gossip listener; empty for all interfaces",
   }),
   flagged("bind_port", "int", {
@@ -128,16 +121,13 @@ export const MEMBERLIST: readonly KeyDefinition[] = [
     description: "Timeout for sending a packet",
   }),
   flagged("tls_enabled", "bool", {
-    default: "false",
     description: "Connects with TLS",
   }),
   ...tlsIdentity("memberlist."),
   flagged("tls_cipher_suites", "string", {
-    default: "",
     description: "Allowed cipher suites by their Go names, separated by commas",
   }),
   flagged("tls_min_version", "string", {
-    default: "",
     description: "Oldest TLS version allowed: `VersionTLS12` or `VersionTLS13`",
   }),
   flagged("notify_interval", "duration", {
@@ -146,7 +136,6 @@ export const MEMBERLIST: readonly KeyDefinition[] = [
     addedInLoki3: true,
   }),
   setting("abort_if_cluster_fast_join_fails", "bool", {
-    default: "false",
     flag: "memberlist.abort-if-fast-join-fails",
     ignored: UNUSED_BY_MEMBERLIST,
     addedInLoki3: true,
@@ -158,7 +147,6 @@ export const MEMBERLIST: readonly KeyDefinition[] = [
     addedInLoki3: true,
   }),
   flagged("rejoin_seed_nodes", "strings", {
-    default: [],
     ignored: UNUSED_BY_MEMBERLIST,
     addedInLoki3: true,
   }),
@@ -188,12 +176,10 @@ export const MEMBERLIST: readonly KeyDefinition[] = [
     addedInLoki3: true,
   }),
   flagged("zone_aware_routing.enabled", "bool", {
-    default: "false",
     ignored: UNUSED_BY_MEMBERLIST,
     addedInLoki3: true,
   }),
   flagged("zone_aware_routing.instance_availability_zone", "string", {
-    default: "",
     ignored: UNUSED_BY_MEMBERLIST,
     addedInLoki3: true,
   }),

@@ -10,24 +10,21 @@ const NOT_NEEDED = "the client detects it or does not need it";
 
 const S3: readonly KeyDefinition[] = [
   setting("endpoint", "string", {
-    default: "",
     description: "Address of the storage service, if not the provider's default",
   }),
-  setting("region", "string", { default: "", description: "Region of the bucket" }),
-  setting("bucket_name", "string", { default: "", description: "Name of the bucket" }),
-  setting("secret_access_key", "secret", { default: "", description: "Secret of the access key" }),
-  setting("access_key_id", "string", { default: "", description: "Access key ID" }),
+  setting("region", "string", { description: "Region of the bucket" }),
+  setting("bucket_name", "string", { description: "Name of the bucket" }),
+  setting("secret_access_key", "secret", { description: "Secret of the access key" }),
+  setting("access_key_id", "string", { description: "Access key ID" }),
   setting("session_token", "secret", {
-    default: "",
     description: "Session token of temporary credentials",
   }),
-  setting("insecure", "bool", { default: "false", description: "Uses HTTP instead of HTTPS" }),
+  setting("insecure", "bool", { description: "Uses HTTP instead of HTTPS" }),
   setting("bucket_lookup_type", "string", {
     default: "auto",
     description: "How URLs name the bucket: `auto`, `path` or `virtual-hosted`",
   }),
   setting("storage_class", "string", {
-    default: "",
     description: "S3 storage class of new objects",
   }),
   setting("max_retries", "int", {
@@ -35,12 +32,10 @@ const S3: readonly KeyDefinition[] = [
     description: "Maximum number of attempts for a request",
   }),
   setting("sse.type", "string", {
-    default: "",
     description: "Server-side encryption: `SSE-S3` or `SSE-KMS`",
   }),
-  setting("sse.kms_key_id", "string", { default: "", description: "KMS key for `SSE-KMS`" }),
+  setting("sse.kms_key_id", "string", { description: "KMS key for `SSE-KMS`" }),
   setting("sse.kms_encryption_context", "string", {
-    default: "",
     description: "KMS encryption context, as JSON",
   }),
   setting("http.idle_conn_timeout", "duration", {
@@ -52,11 +47,9 @@ const S3: readonly KeyDefinition[] = [
     description: "How long to wait for a response to begin",
   }),
   setting("http.insecure_skip_verify", "bool", {
-    default: "false",
     description: "Accepts any certificate from the peer. Unsafe outside tests",
   }),
   setting("http.tls_ca_path", "string", {
-    default: "",
     description: "PEM file with the CA certificates used to verify the peer",
   }),
   setting("http.tls_handshake_timeout", "duration", { default: "10s", ignored: OWN_POOL }),
@@ -65,41 +58,35 @@ const S3: readonly KeyDefinition[] = [
   setting("http.max_idle_connections_per_host", "int", { default: "100", ignored: OWN_POOL }),
   setting("http.max_connections_per_host", "int", { default: "0", ignored: OWN_POOL }),
   setting("http.tls_cert_path", "string", {
-    default: "",
     description: "PEM file with the certificate presented to the peer",
   }),
   setting("http.tls_key_path", "string", {
-    default: "",
     description: "PEM file with the private key for `tls_cert_path`",
   }),
   setting("http.tls_server_name", "string", {
-    default: "",
     description: "Name expected in the peer's certificate, if not its host name",
   }),
-  setting("list_objects_version", "string", { default: "", ignored: NOT_NEEDED }),
+  setting("list_objects_version", "string", { ignored: NOT_NEEDED }),
   setting("dualstack_enabled", "bool", { default: "true", ignored: NOT_NEEDED }),
-  setting("native_aws_auth_enabled", "bool", { default: "false", ignored: NOT_NEEDED }),
+  setting("native_aws_auth_enabled", "bool", { ignored: NOT_NEEDED }),
   setting("part_size", "int", { default: "0", ignored: NOT_NEEDED }),
-  setting("send_content_md5", "bool", { default: "false", ignored: NOT_NEEDED }),
+  setting("send_content_md5", "bool", { ignored: NOT_NEEDED }),
   setting("sts_endpoint", "string", {
-    default: "",
     description:
       "URL of the STS service that exchanges a web identity token for credentials; AWS by default",
   }),
-  setting("trace.enabled", "bool", { default: "false", ignored: "see tracing.otlp_endpoint" }),
+  setting("trace.enabled", "bool", { ignored: "see tracing.otlp_endpoint" }),
 ];
 
 const FILESYSTEM: readonly KeyDefinition[] = [
   setting("dir", "string", {
-    default: "",
     description: "Directory that serves as the object store",
   }),
 ];
 
 const GCS: readonly KeyDefinition[] = [
-  setting("bucket_name", "string", { default: "", description: "Name of the bucket" }),
+  setting("bucket_name", "string", { description: "Name of the bucket" }),
   setting("service_account", "secret", {
-    default: "",
     description:
       "Content of a service account's JSON key; empty for application default credentials",
   }),
@@ -111,15 +98,13 @@ const GCS: readonly KeyDefinition[] = [
 ];
 
 const AZURE: readonly KeyDefinition[] = [
-  setting("account_name", "string", { default: "", description: "Storage account" }),
-  setting("account_key", "secret", { default: "", description: "Shared key of the account" }),
+  setting("account_name", "string", { description: "Storage account" }),
+  setting("account_key", "secret", { description: "Shared key of the account" }),
   setting("connection_string", "secret", {
-    default: "",
     description: "Connection string, instead of account name and key",
   }),
-  setting("container_name", "string", { default: "", description: "Blob container" }),
+  setting("container_name", "string", { description: "Blob container" }),
   setting("endpoint_suffix", "string", {
-    default: "",
     description:
       "Domain that follows the account name in the host name; by default that of the Azure cloud",
   }),
@@ -128,7 +113,6 @@ const AZURE: readonly KeyDefinition[] = [
     description: "Maximum number of attempts for a request",
   }),
   setting("user_assigned_id", "string", {
-    default: "",
     description: "Client ID of a user-assigned managed identity",
   }),
   setting("chunk_delimiter", "string", {
@@ -139,22 +123,20 @@ const AZURE: readonly KeyDefinition[] = [
 
 const ALIBABA: readonly KeyDefinition[] = [
   setting("endpoint", "string", {
-    default: "",
     description: "Address of the storage service, if not the provider's default",
   }),
-  setting("bucket", "string", { default: "", description: "Name of the bucket" }),
-  setting("access_key_id", "string", { default: "", description: "Access key ID" }),
-  setting("access_key_secret", "secret", { default: "", description: "Secret of the access key" }),
+  setting("bucket", "string", { description: "Name of the bucket" }),
+  setting("access_key_id", "string", { description: "Access key ID" }),
+  setting("access_key_secret", "secret", { description: "Secret of the access key" }),
 ];
 
 const BOS: readonly KeyDefinition[] = [
-  setting("bucket", "string", { default: "", description: "Name of the bucket" }),
+  setting("bucket", "string", { description: "Name of the bucket" }),
   setting("endpoint", "string", {
-    default: "",
     description: "Address of the storage service, if not the provider's default",
   }),
-  setting("access_key", "string", { default: "", description: "Access key ID" }),
-  setting("secret_key", "secret", { default: "", description: "Secret of the access key" }),
+  setting("access_key", "string", { description: "Access key ID" }),
+  setting("secret_key", "secret", { description: "Secret of the access key" }),
 ];
 
 const UNSUPPORTED_STORES = ["swift", "oci", "cos"];
@@ -166,7 +148,7 @@ export const OBJECT_STORE = markAll({ addedInLoki3: true }, [
   ...under("azure", AZURE),
   ...under("alibaba", ALIBABA),
   ...under("bos", BOS),
-  setting("storage_prefix", "string", { default: "", description: "Prefix of all object names" }),
+  setting("storage_prefix", "string", { description: "Prefix of all object names" }),
   ...UNSUPPORTED_STORES.map((name) => ignored(name, UNSUPPORTED_PROVIDER)),
 ]);
 

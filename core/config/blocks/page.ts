@@ -5,23 +5,19 @@ import { type KeyDefinition, setting } from "../key-definition.ts";
 
 const QUERY: readonly KeyDefinition[] = [
   setting("name", "string", {
-    default: "",
     description: "Title of the saved query",
   }),
   setting("query", "string", {
-    default: "",
     description: "LogQL text of the saved query",
   }),
 ];
 
 const LINK: readonly KeyDefinition[] = [
-  setting("name", "string", { default: "", description: "Text of the link" }),
+  setting("name", "string", { description: "Text of the link" }),
   setting("field", "string", {
-    default: "",
     description: "Label, structured metadata or parsed field that gets the link",
   }),
   setting("url", "string", {
-    default: "",
     description: "HTTP or HTTPS URL, in which `{{name}}` stands for the value of a field",
   }),
 ];

@@ -11,7 +11,6 @@ const IN_MEMORY_ONLY =
 
 export const PATTERN_INGESTER: readonly KeyDefinition[] = [
   flagged("enabled", "bool", {
-    default: "false",
     description: "Detects line patterns during ingestion, for Logs Drilldown and the patterns API",
     addedInLoki3: true,
   }),

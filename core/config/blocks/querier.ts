@@ -44,19 +44,15 @@ export const QUERIER: readonly KeyDefinition[] = [
     loki3Default: "4",
   }),
   flagged("query_store_only", "bool", {
-    default: "false",
     description: "Reads only the store, omitting unflushed lines",
   }),
   flagged("query_ingester_only", "bool", {
-    default: "false",
     description: "Reads only the ingesters, omitting stored lines",
   }),
   flagged("multi_tenant_queries_enabled", "bool", {
-    default: "false",
     description: "Allows a query to name several tenants, as `a|b`",
   }),
   flagged("per_request_limits_enabled", "bool", {
-    default: "false",
     ignored: NO_QUERIER_FEATURE,
   }),
   flagged("max_inflight_query_bytes", "size", {
@@ -76,7 +72,6 @@ export const QUERIER: readonly KeyDefinition[] = [
     addedInLoki3: true,
   }),
   flagged("query_partition_ingesters", "bool", {
-    default: "false",
     ignored: NO_QUERIER_FEATURE,
     addedInLoki3: true,
   }),

@@ -24,13 +24,11 @@ export const QUERY_RANGE: readonly KeyDefinition[] = [
     removedInLoki3: true,
   }),
   setting("align_queries_with_step", "bool", {
-    default: "false",
     flag: "querier.align-querier-with-step",
     description: "Rounds a metric query's start and end to multiples of its step",
   }),
   ...under("results_cache", resultsCache("frontend.")),
   flagged("cache_results", "bool", {
-    default: "false",
     description: "Makes the query frontend cache metric results and empty log results",
   }),
   setting("max_retries", "int", {
@@ -43,7 +41,6 @@ export const QUERY_RANGE: readonly KeyDefinition[] = [
     description: "A frontend divides large queries by stream among queriers",
   }),
   setting("forward_headers_list", "strings", {
-    default: [],
     flag: "frontend.forward-headers-list",
     ignored: UNUSED_BY_FRONTEND,
     removedInLoki3: true,
@@ -55,13 +52,11 @@ export const QUERY_RANGE: readonly KeyDefinition[] = [
     removedInLoki3: true,
   }),
   flagged("cache_index_stats_results", "bool", {
-    default: "false",
     description: "Makes the query frontend cache index statistics",
     loki3Default: "true",
   }),
   ...under("index_stats_results_cache", resultsCache("frontend.index-stats-results-cache.")),
   flagged("shard_aggregations", "string", {
-    default: "",
     ignored: UNUSED_BY_FRONTEND,
     addedInLoki3: true,
   }),
@@ -72,7 +67,6 @@ export const QUERY_RANGE: readonly KeyDefinition[] = [
   }),
   ...under("volume_results_cache", resultsCache("frontend.volume-results-cache.", LOKI_3)),
   flagged("cache_instant_metric_results", "bool", {
-    default: "false",
     ignored: UNUSED_BY_FRONTEND,
     addedInLoki3: true,
   }),
@@ -84,13 +78,11 @@ export const QUERY_RANGE: readonly KeyDefinition[] = [
     ),
   ),
   setting("instant_metric_results_cache.compression", "string", {
-    default: "",
     flag: "frontend.instant-metric-results-cache.compression",
     ignored: UNUSED_BY_FRONTEND,
     addedInLoki3: true,
   }),
   flagged("instant_metric_query_split_align", "bool", {
-    default: "false",
     ignored: UNUSED_BY_FRONTEND,
     addedInLoki3: true,
   }),
@@ -112,7 +104,6 @@ function resultsCache(flagPrefix: string, compression?: KeyMetadata): readonly K
   return [
     ...under("cache", cache(flagPrefix, UNUSED_BY_FRONTEND, { hasEmbeddedCache: true })),
     setting("compression", "string", {
-      default: "",
       flag: `${flagPrefix}compression`,
       ignored: UNUSED_BY_FRONTEND,
       ...compression,

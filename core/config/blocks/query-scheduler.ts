@@ -26,7 +26,6 @@ export const QUERY_SCHEDULER: readonly KeyDefinition[] = [
     grpcClient("query-scheduler.grpc-client-config.", UNUSED_BY_SCHEDULING),
   ),
   setting("use_scheduler_ring", "bool", {
-    default: "false",
     flag: "query-scheduler.use-scheduler-ring",
     description: "Frontends and queriers find schedulers through a ring",
   }),

@@ -82,7 +82,6 @@ export const ROOT: readonly KeyDefinition[] = [
     lokitsOnly: true,
   }),
   setting("http_prefix", "string", {
-    default: "",
     flag: "http.prefix",
     ignored: "Loki does not use it either; routes have the prefix server.http_path_prefix",
   }),
@@ -120,7 +119,6 @@ export const ROOT: readonly KeyDefinition[] = [
     addedInLoki3: true,
   }),
   setting("tenant_limits_allow_publish", "strings", {
-    default: [],
     description: "Names of the limits that the tenant limits API shows; empty for a built-in list",
     addedInLoki3: true,
     undocumented: true,
@@ -136,14 +134,12 @@ export const ROOT: readonly KeyDefinition[] = [
     lokitsOnly: true,
   }),
   setting("lbac.enabled", "bool", {
-    default: "false",
     flag: "lbac.enabled",
     description:
       "Loki's switch for label-based access, which needs `auth_enabled`. lokits enforces `X-Prom-Label-Policy` even without it",
     lokitsOnly: true,
   }),
   setting("internal_server.enable", "bool", {
-    default: "false",
     description:
       "Serves `/ready` on a second port with its own TLS settings, for probes that have no client certificate",
   }),
@@ -151,7 +147,6 @@ export const ROOT: readonly KeyDefinition[] = [
   ...under("distributor", DISTRIBUTOR),
   ...under("querier", QUERIER),
   setting("compactor_client.tls_enabled", "bool", {
-    default: "false",
     flag: "compactor.client.tls-enabled",
     ignored: UNUSED_BY_BACKEND_CLIENTS,
     undocumented: true,

@@ -22,7 +22,6 @@ export const RULER: readonly KeyDefinition[] = [
     description: "Grafana's URL, for the links in alerts",
   }),
   flagged("datasource_uid", "string", {
-    default: "",
     description: "UID of the Grafana data source, for the links in alerts",
   }),
   setting("external_labels", "free", { description: "Labels added to every alert" }),
@@ -36,7 +35,6 @@ export const RULER: readonly KeyDefinition[] = [
     description: "How often rules are reloaded from their storage",
   }),
   flagged("storage.type", "string", {
-    default: "",
     description: "Where rules are stored: `local`, `s3`, `gcs` or `azure`",
   }),
   ...under("storage.azure", azure("ruler.storage.")),
@@ -47,7 +45,6 @@ export const RULER: readonly KeyDefinition[] = [
   ignored("storage.swift", UNSUPPORTED_PROVIDER),
   ignored("storage.cos", UNSUPPORTED_PROVIDER),
   flagged("storage.local.directory", "string", {
-    default: "",
     description: "Directory of rule files, with one subdirectory per tenant",
   }),
   flagged("rule_path", "string", {
@@ -55,11 +52,9 @@ export const RULER: readonly KeyDefinition[] = [
     ignored: UNUSED_BY_RULER,
   }),
   flagged("alertmanager_url", "string", {
-    default: "",
     description: "Alertmanager URLs, separated by commas; each receives every alert",
   }),
   setting("enable_alertmanager_discovery", "bool", {
-    default: "false",
     flag: "ruler.alertmanager-discovery",
     description: "Resolves the hosts in `alertmanager_url` as SRV records",
   }),
@@ -68,7 +63,6 @@ export const RULER: readonly KeyDefinition[] = [
     description: "How often Alertmanager names are resolved",
   }),
   setting("enable_alertmanager_v2", "bool", {
-    default: "false",
     flag: "ruler.alertmanager-use-v2",
     description:
       "Always uses Alertmanager's API v2. Otherwise v1 is used until it returns status 410",
@@ -87,11 +81,9 @@ export const RULER: readonly KeyDefinition[] = [
   }),
   ...under("alertmanager_client", tls("ruler.alertmanager-client.", UNUSED_BY_RULER)),
   flagged("alertmanager_client.basic_auth_username", "string", {
-    default: "",
     description: "User name for Alertmanager",
   }),
   flagged("alertmanager_client.basic_auth_password", "secret", {
-    default: "",
     description: "Password for Alertmanager",
   }),
   flagged("alertmanager_client.type", "string", {
@@ -99,11 +91,9 @@ export const RULER: readonly KeyDefinition[] = [
     description: "Scheme of the `Authorization` header",
   }),
   flagged("alertmanager_client.credentials", "secret", {
-    default: "",
     description: "Token to send in the `Authorization` header",
   }),
   flagged("alertmanager_client.credentials_file", "string", {
-    default: "",
     description: "File with the token for the `Authorization` header",
   }),
   flagged("for_outage_tolerance", "duration", {
@@ -120,7 +110,6 @@ export const RULER: readonly KeyDefinition[] = [
     description: "Minimum time before a firing alert is sent to Alertmanager again",
   }),
   flagged("enable_sharding", "bool", {
-    default: "false",
     description:
       "Divides rules among rulers through a ring; otherwise each ruler evaluates all. Unless it is set, a cluster with rules in a bucket does so if it has a webhook or no `schema_config`",
   }),
@@ -151,19 +140,15 @@ export const RULER: readonly KeyDefinition[] = [
     description: "Serves the rules API",
   }),
   flagged("enabled_tenants", "string", {
-    default: "",
     description: "If set, only these tenants' rules are evaluated",
   }),
   flagged("disabled_tenants", "string", {
-    default: "",
     description: "Tenants whose rules are not evaluated",
   }),
   flagged("query_stats_enabled", "bool", {
-    default: "false",
     description: "Reports the time that rule queries take",
   }),
   flagged("disable_rule_group_label", "bool", {
-    default: "false",
     description: "Omits the `rule_group` label from metrics",
   }),
   flagged("wal.dir", "string", {
@@ -182,8 +167,8 @@ export const RULER: readonly KeyDefinition[] = [
     default: "4h",
     description: "Age at which unsent samples are dropped",
   }),
-  setting("wal.tenant", "string", { default: "", ignored: UNUSED_BY_RULER, undocumented: true }),
-  setting("wal.name", "string", { default: "", ignored: UNUSED_BY_RULER, undocumented: true }),
+  setting("wal.tenant", "string", { ignored: UNUSED_BY_RULER, undocumented: true }),
+  setting("wal.name", "string", { ignored: UNUSED_BY_RULER, undocumented: true }),
   setting("wal.remotewrite", "free", { ignored: UNUSED_BY_RULER, undocumented: true }),
   flagged("wal_cleaner.min_age", "duration", {
     default: "12h",
@@ -200,7 +185,6 @@ export const RULER: readonly KeyDefinition[] = [
     undocumented: true,
   }),
   flagged("remote_write.enabled", "bool", {
-    default: "false",
     description: "Sends the samples of recording rules by Prometheus remote write",
   }),
   setting("remote_write.client", "free", {
@@ -223,7 +207,6 @@ export const RULER: readonly KeyDefinition[] = [
     description: "Longest delay added before a rule's query, to spread load",
   }),
   flagged("evaluation.query_frontend.address", "string", {
-    default: "",
     description: "gRPC address of the frontend for remote evaluation",
   }),
   ...under(
@@ -236,24 +219,20 @@ export const RULER: readonly KeyDefinition[] = [
     addedInLoki3: true,
   }),
   flagged("storage.local.writable", "bool", {
-    default: "false",
     description: "Lets the rules API change the rule files",
     lokitsOnly: true,
   }),
   flagged("webhook_url", "secret", {
-    default: "",
     description:
       "URL of a chat service or other webhook, which is called when an alert fires and when it resolves",
     lokitsOnly: true,
   }),
   flagged("webhook_format", "string", {
-    default: "",
     description:
       "Body for the webhook: `slack`, `discord`, `ntfy` or `alertmanager`. The last is the default, except for Slack's and Discord's own URLs",
     lokitsOnly: true,
   }),
   flagged("webhook_template", "secret", {
-    default: "",
     description: "Go template for the webhook's body, instead of a format",
     lokitsOnly: true,
   }),
@@ -289,7 +268,6 @@ export const RULER: readonly KeyDefinition[] = [
     lokitsOnly: true,
   }),
   flagged("allowed_targets", "strings", {
-    default: [],
     description: "If set, per-tenant overrides may send alerts and samples only to these hosts",
     lokitsOnly: true,
   }),

@@ -8,7 +8,6 @@ export const RUNTIME: readonly KeyDefinition[] = [
     description: "How often the overrides file is reloaded",
   }),
   setting("file", "string", {
-    default: "",
     flag: "runtime-config.file",
     description: "File with per-tenant limits under `overrides`, reloaded while the server runs",
   }),

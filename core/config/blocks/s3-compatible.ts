@@ -5,13 +5,13 @@
 import { type KeyDefinition, setting } from "../key-definition.ts";
 
 const ACCESS_KEY_SETTINGS: readonly KeyDefinition[] = [
-  setting("access_key_id", "string", { default: "", description: "Access key ID" }),
-  setting("secret_access_key", "secret", { default: "", description: "Secret of the access key" }),
+  setting("access_key_id", "string", { description: "Access key ID" }),
+  setting("secret_access_key", "secret", { description: "Secret of the access key" }),
 ];
 const ONLY_ACCESS_KEYS = "the S3 API accepts only access_key_id and secret_access_key";
 
 export const BOS: readonly KeyDefinition[] = [
-  setting("bucket_name", "string", { default: "", description: "Name of the bucket" }),
+  setting("bucket_name", "string", { description: "Name of the bucket" }),
   setting("endpoint", "string", {
     default: "bj.bcebos.com",
     description: "Address of the storage service, if not the provider's default",
@@ -20,9 +20,8 @@ export const BOS: readonly KeyDefinition[] = [
 ];
 
 export const ALIBABA: readonly KeyDefinition[] = [
-  setting("bucket", "string", { default: "", description: "Name of the bucket" }),
+  setting("bucket", "string", { description: "Name of the bucket" }),
   setting("endpoint", "string", {
-    default: "",
     description: "Address of the storage service, if not the provider's default",
   }),
   ...ACCESS_KEY_SETTINGS,
@@ -40,20 +39,17 @@ export const ALIBABA: readonly KeyDefinition[] = [
 
 export const COS: readonly KeyDefinition[] = [
   setting("forcepathstyle", "bool", {
-    default: "false",
     description:
       "Puts the bucket in the URL's path instead of its host name, as MinIO usually needs",
   }),
   setting("bucketnames", "string", {
-    default: "",
     description:
       "Name of the bucket, or several separated by commas, over which objects are spread",
   }),
   setting("endpoint", "string", {
-    default: "",
     description: "Address of the storage service, if not the provider's default",
   }),
-  setting("region", "string", { default: "", description: "Region of the bucket" }),
+  setting("region", "string", { description: "Region of the bucket" }),
   ...ACCESS_KEY_SETTINGS,
   setting("http_config.idle_conn_timeout", "duration", {
     default: "1m30s",
@@ -75,13 +71,13 @@ export const COS: readonly KeyDefinition[] = [
     default: "5",
     description: "Maximum number of attempts for a request",
   }),
-  setting("api_key", "secret", { default: "", ignored: ONLY_ACCESS_KEYS }),
-  setting("service_instance_id", "string", { default: "", ignored: ONLY_ACCESS_KEYS }),
+  setting("api_key", "secret", { ignored: ONLY_ACCESS_KEYS }),
+  setting("service_instance_id", "string", { ignored: ONLY_ACCESS_KEYS }),
   setting("auth_endpoint", "string", {
     default: "https://iam.cloud.ibm.com/identity/token",
     ignored: ONLY_ACCESS_KEYS,
   }),
-  setting("cr_token_file_path", "string", { default: "", ignored: ONLY_ACCESS_KEYS }),
-  setting("trusted_profile_name", "string", { default: "", ignored: ONLY_ACCESS_KEYS }),
-  setting("trusted_profile_id", "string", { default: "", ignored: ONLY_ACCESS_KEYS }),
+  setting("cr_token_file_path", "string", { ignored: ONLY_ACCESS_KEYS }),
+  setting("trusted_profile_name", "string", { ignored: ONLY_ACCESS_KEYS }),
+  setting("trusted_profile_id", "string", { ignored: ONLY_ACCESS_KEYS }),
 ];

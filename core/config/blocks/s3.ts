@@ -13,43 +13,34 @@ export function s3(flagPrefix: string): readonly KeyDefinition[] {
         "Credentials, location and bucket as one URL: `s3://key:secret@region-or-host/bucket`",
     }),
     setting("s3forcepathstyle", "bool", {
-      default: "false",
       flag: `${flagPrefix}s3.force-path-style`,
       description:
         "Puts the bucket in the URL's path instead of its host name, as MinIO usually needs",
     }),
     setting("bucketnames", "string", {
-      default: "",
       flag: `${flagPrefix}s3.buckets`,
       description:
         "Name of the bucket, or several separated by commas, over which objects are spread",
     }),
     flagged("endpoint", "string", {
-      default: "",
       description: "Address of the storage service, if not the provider's default",
     }),
     flagged("region", "string", {
-      default: "",
       description: "Region of the bucket",
     }),
     flagged("access_key_id", "string", {
-      default: "",
       description: "Access key ID",
     }),
     flagged("secret_access_key", "secret", {
-      default: "",
       description: "Secret of the access key",
     }),
     flagged("session_token", "secret", {
-      default: "",
       description: "Session token of temporary credentials",
     }),
     flagged("insecure", "bool", {
-      default: "false",
       description: "Uses HTTP instead of HTTPS",
     }),
     flagged("sse_encryption", "bool", {
-      default: "false",
       description: "Older form of `sse.type: SSE-S3`",
       removedInLoki3: true,
     }),
@@ -69,32 +60,26 @@ export function s3(flagPrefix: string): readonly KeyDefinition[] {
       description: "How long to wait for a response to begin",
     }),
     setting("http_config.insecure_skip_verify", "bool", {
-      default: "false",
       flag: `${flagPrefix}s3.http.insecure-skip-verify`,
       description: "Accepts any certificate from the peer. Unsafe outside tests",
     }),
     setting("http_config.ca_file", "string", {
-      default: "",
       flag: `${flagPrefix}s3.http.ca-file`,
       description: "PEM file with the CA certificates used to verify the store",
     }),
     setting("http_config.cert_file", "string", {
-      default: "",
       description: "Client certificate for S3, in PEM",
       lokitsOnly: true,
     }),
     setting("http_config.key_file", "string", {
-      default: "",
       description: "Key of the client certificate, in PEM",
       lokitsOnly: true,
     }),
     setting("http_config.server_name", "string", {
-      default: "",
       description: "Name that the server's certificate must have, if not the endpoint's host",
       lokitsOnly: true,
     }),
     setting("sts_endpoint", "string", {
-      default: "",
       description:
         "URL of the STS service that exchanges a web identity token for credentials; AWS by default",
       lokitsOnly: true,
@@ -108,15 +93,12 @@ export function s3(flagPrefix: string): readonly KeyDefinition[] {
       description: "S3 storage class of new objects",
     }),
     flagged("sse.type", "string", {
-      default: "",
       description: "Server-side encryption: `SSE-S3` or `SSE-KMS`",
     }),
     flagged("sse.kms_key_id", "string", {
-      default: "",
       description: "KMS key for `SSE-KMS`",
     }),
     flagged("sse.kms_encryption_context", "string", {
-      default: "",
       description: "KMS encryption context, as JSON",
     }),
     setting("backoff_config.min_period", "duration", {
@@ -135,12 +117,10 @@ export function s3(flagPrefix: string): readonly KeyDefinition[] {
       description: "Maximum number of attempts for a request",
     }),
     flagged("chunk_delimiter", "string", {
-      default: "",
       description: "Replaces the colons in the names of chunk objects",
       addedInLoki3: true,
     }),
     flagged("disable_dualstack", "bool", {
-      default: "false",
       ignored: "the endpoint determines the IP version",
       addedInLoki3: true,
     }),

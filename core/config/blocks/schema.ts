@@ -7,26 +7,22 @@ import { type KeyDefinition, setting } from "../key-definition.ts";
 export const PERIOD: readonly KeyDefinition[] = [
   setting("from", "day", { description: "First day of the period, in UTC" }),
   setting("store", "string", {
-    default: "",
     description: "Index type: `tsdb` or `boltdb-shipper`",
   }),
   setting("object_store", "string", {
-    default: "",
     description:
       "Store of the period's chunks: a type such as `s3` or `filesystem`, or a named store",
   }),
   setting("schema", "string", {
-    default: "",
     description: "Schema version, `v9` to `v13`. Structured metadata needs `v13`",
   }),
-  setting("index.prefix", "string", { default: "", description: "Prefix of index table names" }),
+  setting("index.prefix", "string", { description: "Prefix of index table names" }),
   setting("index.period", "span", { description: "Time covered by one index table; use `24h`" }),
   setting("index.tags", "free", {
     description:
       "Only for Loki's legacy database stores, such as DynamoDB; object stores do not use it",
   }),
   setting("chunks.prefix", "string", {
-    default: "",
     description:
       "Only for Loki's legacy database stores, such as DynamoDB; object stores do not use it",
   }),

@@ -16,7 +16,6 @@ export const SERVER: readonly KeyDefinition[] = [
     ignored: "the listener takes TCP, IPv4 and IPv6",
   }),
   flagged("http_listen_address", "string", {
-    default: "",
     description: "Address of the HTTP listener; empty for all interfaces",
   }),
   flagged("http_listen_port", "int", {
@@ -33,7 +32,6 @@ export const SERVER: readonly KeyDefinition[] = [
     ignored: GRPC_DEFAULTS,
   }),
   flagged("grpc_listen_address", "string", {
-    default: "",
     description: "Address of the gRPC listener between cluster members; empty for all interfaces",
   }),
   flagged("grpc_listen_port", "int", {
@@ -46,11 +44,9 @@ export const SERVER: readonly KeyDefinition[] = [
     ignored: GRPC_DEFAULTS,
   }),
   flagged("tls_cipher_suites", "string", {
-    default: "",
     description: "Allowed cipher suites by their Go names, separated by commas",
   }),
   flagged("tls_min_version", "string", {
-    default: "",
     description: "Oldest TLS version allowed: `VersionTLS12` or `VersionTLS13`",
   }),
   ...under("http_tls_config", listenerTls("server.http-tls-")),
@@ -140,32 +136,25 @@ export const SERVER: readonly KeyDefinition[] = [
     description: "Lowest level logged: `debug`, `info`, `warn` or `error`",
   }),
   flagged("log_source_ips_enabled", "bool", {
-    default: "false",
     ignored: "client addresses are logged only for failed authentication",
   }),
   flagged("log_source_ips_header", "string", {
-    default: "",
     ignored: NO_REQUEST_DETAILS,
   }),
   flagged("log_source_ips_regex", "string", {
-    default: "",
     ignored: NO_REQUEST_DETAILS,
   }),
   flagged("log_request_headers", "bool", {
-    default: "false",
     ignored: "request headers are not logged",
   }),
   flagged("log_request_at_info_level_enabled", "bool", {
-    default: "false",
     description: "Logs successful requests at `info` instead of `debug`",
   }),
   setting("log_request_exclude_headers_list", "string", {
-    default: "",
     flag: "server.log-request-headers-exclude-list",
     ignored: NO_REQUEST_DETAILS,
   }),
   setting("http_path_prefix", "string", {
-    default: "",
     flag: "server.path-prefix",
     description: "URL prefix of all routes, such as `/logs`",
   }),
@@ -175,12 +164,10 @@ export const SERVER: readonly KeyDefinition[] = [
     addedInLoki3: true,
   }),
   flagged("proxy_protocol_enabled", "bool", {
-    default: "false",
     addedInLoki3: true,
     ignored: "list proxies in server.trusted_proxies",
   }),
   flagged("report_grpc_codes_in_instrumentation_label_enabled", "bool", {
-    default: "false",
     ignored: "the status labels of gRPC metrics are not configurable",
     addedInLoki3: true,
   }),
@@ -191,7 +178,6 @@ export const SERVER: readonly KeyDefinition[] = [
     addedInLoki3: true,
   }),
   flagged("http_log_closed_connections_without_response_enabled", "bool", {
-    default: "false",
     ignored: NO_REQUEST_DETAILS,
     addedInLoki3: true,
   }),
@@ -208,69 +194,56 @@ export const SERVER: readonly KeyDefinition[] = [
     addedInLoki3: true,
   }),
   setting("grpc_server_recv_buffer_pools_enabled", "bool", {
-    default: "false",
     flag: "server.grpc.recv-buffer-pools-enabled",
     ignored: GRPC_DEFAULTS,
     addedInLoki3: true,
   }),
   flagged("log_source_ips_full", "bool", {
-    default: "false",
     ignored: NO_REQUEST_DETAILS,
     addedInLoki3: true,
   }),
   flagged("trace_request_headers", "bool", {
-    default: "false",
     ignored: NO_REQUEST_DETAILS,
     addedInLoki3: true,
   }),
   setting("trace_request_exclude_headers_list", "string", {
-    default: "",
     flag: "server.trace-request-headers-exclude-list",
     ignored: NO_REQUEST_DETAILS,
     addedInLoki3: true,
   }),
   flagged("cluster_validation.label", "string", {
-    default: "",
     ignored: NO_CLUSTER_LABEL,
     addedInLoki3: true,
   }),
   flagged("cluster_validation.additional_labels", "string", {
-    default: "",
     ignored: NO_CLUSTER_LABEL,
     addedInLoki3: true,
   }),
   flagged("cluster_validation.grpc.enabled", "bool", {
-    default: "false",
     ignored: GRPC_DEFAULTS,
     addedInLoki3: true,
   }),
   flagged("cluster_validation.grpc.soft_validation", "bool", {
-    default: "false",
     ignored: GRPC_DEFAULTS,
     addedInLoki3: true,
   }),
   flagged("cluster_validation.http.enabled", "bool", {
-    default: "false",
     ignored: NO_CLUSTER_LABEL,
     addedInLoki3: true,
   }),
   flagged("cluster_validation.http.soft_validation", "bool", {
-    default: "false",
     ignored: NO_CLUSTER_LABEL,
     addedInLoki3: true,
   }),
   flagged("cluster_validation.http.excluded_paths", "string", {
-    default: "",
     ignored: NO_CLUSTER_LABEL,
     addedInLoki3: true,
   }),
   flagged("cluster_validation.http.excluded_user_agents", "string", {
-    default: "",
     ignored: NO_CLUSTER_LABEL,
     addedInLoki3: true,
   }),
   flagged("create_new_traces", "bool", {
-    default: "false",
     ignored: NO_REQUEST_DETAILS,
     addedInLoki3: true,
   }),
@@ -281,12 +254,10 @@ export const SERVER: readonly KeyDefinition[] = [
     lokitsOnly: true,
   }),
   flagged("trusted_proxies", "strings", {
-    default: [],
     description: "Addresses and networks of proxies whose `X-Forwarded-For` is trusted",
     lokitsOnly: true,
   }),
   flagged("allowed_hosts", "strings", {
-    default: [],
     description:
       "Names that the `Host` header may have besides local ones. If empty, only a loopback server without authentication checks it",
     lokitsOnly: true,
@@ -301,38 +272,31 @@ export const SERVER: readonly KeyDefinition[] = [
 function listenerTls(flagPrefix: string): readonly KeyDefinition[] {
   return [
     setting("cert_file", "string", {
-      default: "",
       flag: `${flagPrefix}cert-path`,
       description: "PEM file with the server certificate; turns TLS on",
     }),
     setting("key_file", "string", {
-      default: "",
       flag: `${flagPrefix}key-path`,
       description: "PEM file with the certificate's private key",
     }),
     setting("client_auth_type", "string", {
-      default: "",
       flag: `${flagPrefix}client-auth`,
       description:
         "Client certificate policy, such as `NoClientCert`, `VerifyClientCertIfGiven` or `RequireAndVerifyClientCert`",
     }),
     setting("client_ca_file", "string", {
-      default: "",
       flag: `${flagPrefix}ca-path`,
       description: "PEM file with the CA certificates used to verify client certificates",
     }),
     setting("cert", "string", {
-      default: "",
       description: "The server certificate as PEM text, instead of `cert_file`",
       addedInLoki3: true,
     }),
     setting("key", "secret", {
-      default: "",
       description: "The private key as PEM text, instead of `key_file`",
       addedInLoki3: true,
     }),
     setting("client_ca", "string", {
-      default: "",
       description: "The client CA certificates as PEM text, instead of `client_ca_file`",
       addedInLoki3: true,
     }),

@@ -11,7 +11,6 @@ const UNUSED_BY_SHIPPER = "the index shipper does not use it";
 export const SHIPPERS: readonly KeyDefinition[] = [
   ...under("boltdb_shipper", shipper("boltdb.shipper.")),
   setting("boltdb_shipper.build_per_tenant_index", "bool", {
-    default: "false",
     flag: "boltdb.shipper.build-per-tenant-index",
     ignored: UNUSED_BY_SHIPPER,
   }),
@@ -23,7 +22,6 @@ export const SHIPPERS: readonly KeyDefinition[] = [
     lokitsOnly: true,
   }),
   setting("tsdb_shipper.enable_postings_cache", "bool", {
-    default: "false",
     flag: "tsdb.enable-postings-cache",
     ignored: UNUSED_BY_SHIPPER,
     removedInLoki3: true,
@@ -34,12 +32,10 @@ function shipper(flagPrefix: string): readonly KeyDefinition[] {
   const flagged = withFlagPrefix(flagPrefix);
   return [
     flagged("active_index_directory", "string", {
-      default: "",
       description:
         "Loki's directory of index data that is not yet uploaded; lokits takes over what it finds there",
     }),
     flagged("shared_store", "string", {
-      default: "",
       description: "Store of the index files, if not the period's `object_store`",
       removedInLoki3: true,
     }),
@@ -50,7 +46,6 @@ function shipper(flagPrefix: string): readonly KeyDefinition[] {
       removedInLoki3: true,
     }),
     flagged("cache_location", "string", {
-      default: "",
       description: "Directory for downloaded index files",
     }),
     flagged("cache_ttl", "duration", {
@@ -70,25 +65,21 @@ function shipper(flagPrefix: string): readonly KeyDefinition[] {
       grpcClient(`${flagPrefix}index-gateway-client.grpc.`, UNUSED_BY_BACKEND_CLIENTS),
     ),
     flagged("index_gateway_client.server_address", "string", {
-      default: "",
       description: "gRPC address of the index gateways in `simple` mode",
     }),
     flagged("index_gateway_client.log_gateway_requests", "bool", {
-      default: "false",
       ignored: UNUSED_BY_BACKEND_CLIENTS,
     }),
     flagged("index_gateway_client.time_based_sharding_buckets", "strings", {
-      default: [],
       ignored: UNUSED_BY_BACKEND_CLIENTS,
       addedInLoki3: true,
     }),
     flagged("use_boltdb_shipper_as_backup", "bool", {
-      default: "false",
       ignored: UNUSED_BY_SHIPPER,
       removedInLoki3: true,
     }),
-    setting("ingestername", "string", { default: "", ignored: UNUSED_BY_SHIPPER }),
-    setting("mode", "string", { default: "", ignored: UNUSED_BY_SHIPPER }),
+    setting("ingestername", "string", { ignored: UNUSED_BY_SHIPPER }),
+    setting("mode", "string", { ignored: UNUSED_BY_SHIPPER }),
     setting("ingesterdbretainperiod", "duration", { ignored: UNUSED_BY_SHIPPER }),
   ];
 }

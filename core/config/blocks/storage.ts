@@ -22,7 +22,6 @@ const OLD_STORE = "lokits has no such index store, only tsdb and boltdb-shipper"
 
 const FILESYSTEM: readonly KeyDefinition[] = [
   setting("directory", "string", {
-    default: "",
     flag: "local.chunk-directory",
     description: "Directory that serves as the object store",
   }),
@@ -48,7 +47,6 @@ export const STORAGE: readonly KeyDefinition[] = [
   namedStores("cos", COS),
   ...["bigtable", "cassandra", "grpc_store"].map((name) => ignored(name, OLD_STORE)),
   setting("boltdb.directory", "string", {
-    default: "",
     flag: "boltdb.dir",
     description: "Directory of a `boltdb` index, for `compact migrate --index tsdb`",
     lokitsOnly: true,
@@ -68,7 +66,6 @@ export const STORAGE: readonly KeyDefinition[] = [
     ),
   ),
   flagged("disable_broad_index_queries", "bool", {
-    default: "false",
     ignored: FETCHED_ON_DEMAND,
   }),
   flagged("max_parallel_get_chunk", "int", {
@@ -128,12 +125,10 @@ export const STORAGE: readonly KeyDefinition[] = [
   ...under("object_store", [...OBJECT_STORE, ...NAMED_OBJECT_STORES]),
   ignored("bloom_shipper", "lokits has no such component", { addedInLoki3: true }),
   flagged("object_prefix", "string", {
-    default: "",
     description: "Prefix of all object names",
     addedInLoki3: true,
   }),
   setting("use_thanos_objstore", "bool", {
-    default: "false",
     flag: "use-thanos-objstore",
     description:
       "Takes the stores from `object_store` and `ruler_storage` instead of the per-provider blocks",

@@ -8,12 +8,10 @@ const NO_TABLE_MANAGER = "TSDB tables need no manager; see compactor and retenti
 
 export const TABLE_MANAGER: readonly KeyDefinition[] = [
   setting("throughput_updates_disabled", "bool", {
-    default: "false",
     flag: "table-manager.throughput-update-disabled",
     ignored: NO_TABLE_MANAGER,
   }),
   setting("retention_deletes_enabled", "bool", {
-    default: "false",
     flag: "table-manager.retention-deletes-enabled",
     ignored: NO_TABLE_MANAGER,
   }),

@@ -38,7 +38,6 @@ export const ANALYTICS: readonly KeyDefinition[] = [
     ignored: NO_USAGE_REPORTS,
   }),
   setting("proxy_url", "string", {
-    default: "",
     flag: "reporting.proxy-url",
     ignored: NO_USAGE_REPORTS,
     addedInLoki3: true,
