@@ -4,6 +4,7 @@
  */
 import { type KeyDefinition, setting, under, withFlagPrefix } from "../key-definition.ts";
 
+const flagged = withFlagPrefix("auth.");
 const jwtSetting = withFlagPrefix("auth.jwt.");
 const oidcSetting = withFlagPrefix("auth.oidc.");
 
@@ -188,25 +189,21 @@ const OIDC: readonly KeyDefinition[] = [
 ];
 
 export const AUTH: readonly KeyDefinition[] = [
-  setting("realm", "string", {
+  flagged("realm", "string", {
     default: "lokits",
-    flag: "auth.realm",
     description: "Realm name that a browser shows when it asks for a password",
   }),
-  setting("open_paths", "strings", {
+  flagged("open_paths", "strings", {
     default: ["/ready", "/metrics", "/services", "/loki/api/v1/status/buildinfo"],
-    flag: "auth.open-paths",
     description: "Paths that need no authentication",
   }),
-  setting("failures_max", "int", {
+  flagged("failures_max", "int", {
     default: "10",
-    flag: "auth.failures-max",
     description:
       "Failed attempts from one address within `failures_window` before it gets 429; 0 for no limit",
   }),
-  setting("failures_window", "duration", {
+  flagged("failures_window", "duration", {
     default: "1m",
-    flag: "auth.failures-window",
     description: "Period in which failed attempts are counted",
   }),
   setting("users", { list: USER }, { description: "Users for HTTP basic authentication" }),

@@ -2,52 +2,43 @@
  * Declares the settings of an Azure Blob Storage container. They appear in `storage_config`,
  * `common.storage` and `ruler.storage`, each time with a different prefix for the flags.
  */
-import { type KeyDefinition, setting } from "../key-definition.ts";
+import { type KeyDefinition, setting, withFlagPrefix } from "../key-definition.ts";
 
 const OWN_BUFFERS = "lokits limits requests in flight itself";
 
 export function azure(flagPrefix: string): readonly KeyDefinition[] {
-  const flag = (name: string) => `${flagPrefix}azure.${name}`;
+  const flagged = withFlagPrefix(`${flagPrefix}azure.`);
   return [
-    setting("environment", "string", {
+    flagged("environment", "string", {
       default: "AzureGlobal",
-      flag: flag("environment"),
       description: "Azure cloud, such as `AzureGlobal`, `AzureChinaCloud` or `AzureUSGovernment`",
     }),
-    setting("account_name", "string", {
-      flag: flag("account-name"),
+    flagged("account_name", "string", {
       description: "Storage account",
     }),
-    setting("account_key", "secret", {
-      flag: flag("account-key"),
+    flagged("account_key", "secret", {
       description: "Shared key of the account",
     }),
-    setting("connection_string", "secret", {
-      flag: flag("connection-string"),
+    flagged("connection_string", "secret", {
       description: "Connection string, instead of account name and key",
       addedInLoki3: true,
     }),
-    setting("container_name", "string", {
+    flagged("container_name", "string", {
       default: "loki",
-      flag: flag("container-name"),
       description: "Blob container",
     }),
-    setting("active_directory_endpoint", "string", {
-      flag: flag("active-directory-endpoint"),
+    flagged("active_directory_endpoint", "string", {
       description: "URL of the token service; by default it depends on `environment`",
       addedInLoki3: true,
     }),
-    setting("endpoint_suffix", "string", {
-      flag: flag("endpoint-suffix"),
+    flagged("endpoint_suffix", "string", {
       description:
         "Domain that follows the account name in the host name; by default that of the Azure cloud",
     }),
-    setting("use_managed_identity", "bool", {
-      flag: flag("use-managed-identity"),
+    flagged("use_managed_identity", "bool", {
       description: "Authenticates with the machine's managed identity",
     }),
-    setting("use_federated_token", "bool", {
-      flag: flag("use-federated-token"),
+    flagged("use_federated_token", "bool", {
       description: "Authenticates with workload identity",
     }),
     setting("use_default_credentials", "bool", {
@@ -55,65 +46,53 @@ export function azure(flagPrefix: string): readonly KeyDefinition[] {
         "Without other credentials, use those of the environment: a service principal, workload identity, or the managed identity",
       lokitsOnly: true,
     }),
-    setting("user_assigned_id", "string", {
-      flag: flag("user-assigned-id"),
+    flagged("user_assigned_id", "string", {
       description: "Client ID of a user-assigned managed identity",
     }),
-    setting("use_service_principal", "bool", {
-      flag: flag("use-service-principal"),
+    flagged("use_service_principal", "bool", {
       description: "Authenticates with `client_id`, `client_secret` and `tenant_id`",
     }),
-    setting("client_id", "string", {
-      flag: flag("client-id"),
+    flagged("client_id", "string", {
       description: "Application ID of the service principal",
     }),
-    setting("client_secret", "secret", {
-      flag: flag("client-secret"),
+    flagged("client_secret", "secret", {
       description: "Secret of the service principal",
     }),
-    setting("tenant_id", "string", {
-      flag: flag("tenant-id"),
+    flagged("tenant_id", "string", {
       description: "Directory ID of the service principal",
     }),
-    setting("chunk_delimiter", "string", {
+    flagged("chunk_delimiter", "string", {
       default: "-",
-      flag: flag("chunk-delimiter"),
       description: "Replaces the colons in the names of chunk objects",
     }),
-    setting("download_buffer_size", "int", {
+    flagged("download_buffer_size", "int", {
       default: "512000",
-      flag: flag("download-buffer-size"),
       ignored: OWN_BUFFERS,
     }),
-    setting("upload_buffer_size", "int", {
+    flagged("upload_buffer_size", "int", {
       default: "256000",
-      flag: flag("upload-buffer-size"),
       ignored: OWN_BUFFERS,
     }),
     setting("upload_buffer_count", "int", {
       default: "1",
       // Loki's flag for this upload setting is indeed named "download".
-      flag: flag("download-buffer-count"),
+      flag: `${flagPrefix}azure.download-buffer-count`,
       ignored: OWN_BUFFERS,
     }),
-    setting("request_timeout", "duration", {
+    flagged("request_timeout", "duration", {
       default: "30s",
-      flag: flag("request-timeout"),
       description: "Timeout of one request to the store",
     }),
-    setting("max_retries", "int", {
+    flagged("max_retries", "int", {
       default: "5",
-      flag: flag("max-retries"),
       description: "Maximum number of attempts for a request",
     }),
-    setting("min_retry_delay", "duration", {
+    flagged("min_retry_delay", "duration", {
       default: "10ms",
-      flag: flag("min-retry-delay"),
       description: "First delay before a failed request is retried",
     }),
-    setting("max_retry_delay", "duration", {
+    flagged("max_retry_delay", "duration", {
       default: "500ms",
-      flag: flag("max-retry-delay"),
       description: "Longest delay between retries",
     }),
   ];

@@ -16,6 +16,7 @@ export function cache(
 ): readonly KeyDefinition[] {
   const embeddedNote = hasEmbeddedCache ? {} : { ignored: ignoredReason };
   const flagged = withFlagPrefix(flagPrefix);
+  const memcachedSetting = withFlagPrefix(`${flagPrefix}memcached.`);
   return [
     setting("enable_fifocache", "bool", {
       flag: `${flagPrefix}cache.enable-fifocache`,
@@ -59,60 +60,52 @@ export function cache(
       ignored: ignoredReason,
       loki3Default: "5",
     }),
-    setting("memcached_client.host", "string", {
-      flag: `${flagPrefix}memcached.hostname`,
-      description: "Host name for SRV discovery of memcached servers, if `addresses` is empty",
-    }),
-    setting("memcached_client.service", "string", {
-      default: "memcached",
-      flag: `${flagPrefix}memcached.service`,
-      description: "Service name in the SRV record that lists the memcached servers",
-    }),
-    setting("memcached_client.addresses", "string", {
-      flag: `${flagPrefix}memcached.addresses`,
-      description:
-        "memcached servers, separated by commas; `dns+` and `dnssrv+` prefixes are resolved",
-    }),
-    setting("memcached_client.timeout", "duration", {
-      default: "100ms",
-      flag: `${flagPrefix}memcached.timeout`,
-      description: "Timeout of a memcached request",
-    }),
-    setting("memcached_client.max_idle_conns", "int", {
-      default: "16",
-      flag: `${flagPrefix}memcached.max-idle-conns`,
-      ignored: ignoredReason,
-    }),
-    setting("memcached_client.max_item_size", "int", {
-      default: "0",
-      flag: `${flagPrefix}memcached.max-item-size`,
-      description: "Maximum size of a cached entry, in bytes",
-    }),
-    setting("memcached_client.update_interval", "duration", {
-      default: "1m",
-      flag: `${flagPrefix}memcached.update-interval`,
-      description: "How often the server names are resolved",
-    }),
-    setting("memcached_client.consistent_hash", "bool", {
-      default: "true",
-      flag: `${flagPrefix}memcached.consistent-hash`,
-      ignored: ignoredReason,
-    }),
-    setting("memcached_client.circuit_breaker_consecutive_failures", "int", {
-      default: "10",
-      flag: `${flagPrefix}memcached.circuit-breaker-consecutive-failures`,
-      description: "Failures in a row after which a server is skipped",
-    }),
-    setting("memcached_client.circuit_breaker_timeout", "duration", {
-      default: "10s",
-      flag: `${flagPrefix}memcached.circuit-breaker-timeout`,
-      description: "How long a failing memcached server is skipped",
-    }),
-    setting("memcached_client.circuit_breaker_interval", "duration", {
-      default: "10s",
-      flag: `${flagPrefix}memcached.circuit-breaker-interval`,
-      ignored: ignoredReason,
-    }),
+    ...under("memcached_client", [
+      setting("host", "string", {
+        flag: `${flagPrefix}memcached.hostname`,
+        description: "Host name for SRV discovery of memcached servers, if `addresses` is empty",
+      }),
+      memcachedSetting("service", "string", {
+        default: "memcached",
+        description: "Service name in the SRV record that lists the memcached servers",
+      }),
+      memcachedSetting("addresses", "string", {
+        description:
+          "memcached servers, separated by commas; `dns+` and `dnssrv+` prefixes are resolved",
+      }),
+      memcachedSetting("timeout", "duration", {
+        default: "100ms",
+        description: "Timeout of a memcached request",
+      }),
+      memcachedSetting("max_idle_conns", "int", {
+        default: "16",
+        ignored: ignoredReason,
+      }),
+      memcachedSetting("max_item_size", "int", {
+        default: "0",
+        description: "Maximum size of a cached entry, in bytes",
+      }),
+      memcachedSetting("update_interval", "duration", {
+        default: "1m",
+        description: "How often the server names are resolved",
+      }),
+      memcachedSetting("consistent_hash", "bool", {
+        default: "true",
+        ignored: ignoredReason,
+      }),
+      memcachedSetting("circuit_breaker_consecutive_failures", "int", {
+        default: "10",
+        description: "Failures in a row after which a server is skipped",
+      }),
+      memcachedSetting("circuit_breaker_timeout", "duration", {
+        default: "10s",
+        description: "How long a failing memcached server is skipped",
+      }),
+      memcachedSetting("circuit_breaker_interval", "duration", {
+        default: "10s",
+        ignored: ignoredReason,
+      }),
+    ]),
     // These are the shared TLS settings, which Loki 3 added for memcached.
     ...markAll(
       { addedInLoki3: true, undocumented: true },

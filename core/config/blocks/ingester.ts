@@ -45,76 +45,65 @@ export const INGESTER: readonly KeyDefinition[] = [
     flag: "distributor.excluded-zones",
     description: "Zones whose ingesters are not used, separated by commas",
   }),
-  setting("lifecycler.num_tokens", "int", {
-    default: "128",
-    flag: "ingester.num-tokens",
-    description:
-      "Ring positions per member. Applies to ingesters and rulers; other rings use a fixed number",
-  }),
-  setting("lifecycler.heartbeat_period", "duration", {
-    default: "5s",
-    flag: "ingester.heartbeat-period",
-    description: "How often this member refreshes its ring entry",
-  }),
-  setting("lifecycler.heartbeat_timeout", "duration", {
-    default: "1m",
-    flag: "ingester.heartbeat-timeout",
-    ignored: UNUSED_BY_INGESTER,
-  }),
-  setting("lifecycler.observe_period", "duration", {
-    default: "0s",
-    flag: "ingester.observe-period",
-    description:
-      "How long a joining ingester checks its tokens for conflicts before it becomes active",
-  }),
-  setting("lifecycler.join_after", "duration", {
-    default: "0s",
-    flag: "ingester.join-after",
-    description: "Delay before a new ingester joins the ring",
-  }),
-  setting("lifecycler.min_ready_duration", "duration", {
-    default: "15s",
-    flag: "ingester.min-ready-duration",
-    description: "How long a cluster's ingester must be healthy before `/ready` succeeds",
-  }),
-  setting("lifecycler.interface_names", "strings", {
-    flag: "ingester.lifecycler.interface",
-    description: "Network interfaces searched for the address to advertise",
-  }),
-  setting("lifecycler.enable_inet6", "bool", {
-    flag: "ingester.enable-inet6",
-    ignored: IPV6_ALWAYS_ON,
-  }),
-  setting("lifecycler.final_sleep", "duration", {
-    default: "0s",
-    flag: "ingester.final-sleep",
-    ignored: UNUSED_BY_INGESTER,
-  }),
-  setting("lifecycler.tokens_file_path", "string", {
-    flag: "ingester.tokens-file-path",
-    description: "File that keeps this member's ring tokens across restarts",
-  }),
-  setting("lifecycler.availability_zone", "string", {
-    flag: "ingester.availability-zone",
-    description: "This member's zone",
-  }),
-  setting("lifecycler.unregister_on_shutdown", "bool", {
-    default: "true",
-    flag: "ingester.unregister-on-shutdown",
-    description: "Removes the ingester from the ring when it stops",
-  }),
-  setting("lifecycler.membership", "string", {
-    default: "auto",
-    flag: "ingester.membership",
-    description:
-      "When the ingester serves alone, without a quorum: until it has had a peer (`auto`), whenever no other is alive (`single`), or never (`cluster`). With `cluster`, it first becomes ready with a quorum, and removes dead members from the ring once their lines are stored. `cluster`, or `single` with `memberlist.join_members`, also brings the defaults of `--join`",
-    lokitsOnly: true,
-  }),
-  setting("lifecycler.readiness_check_ring_health", "bool", {
-    default: "true",
-    flag: "ingester.readiness-check-ring-health",
-    description: "Readiness at start requires all ring members to be healthy, not only this one",
-  }),
+  ...under("lifecycler", [
+    flagged("num_tokens", "int", {
+      default: "128",
+      description:
+        "Ring positions per member. Applies to ingesters and rulers; other rings use a fixed number",
+    }),
+    flagged("heartbeat_period", "duration", {
+      default: "5s",
+      description: "How often this member refreshes its ring entry",
+    }),
+    flagged("heartbeat_timeout", "duration", {
+      default: "1m",
+      ignored: UNUSED_BY_INGESTER,
+    }),
+    flagged("observe_period", "duration", {
+      default: "0s",
+      description:
+        "How long a joining ingester checks its tokens for conflicts before it becomes active",
+    }),
+    flagged("join_after", "duration", {
+      default: "0s",
+      description: "Delay before a new ingester joins the ring",
+    }),
+    flagged("min_ready_duration", "duration", {
+      default: "15s",
+      description: "How long a cluster's ingester must be healthy before `/ready` succeeds",
+    }),
+    setting("interface_names", "strings", {
+      flag: "ingester.lifecycler.interface",
+      description: "Network interfaces searched for the address to advertise",
+    }),
+    flagged("enable_inet6", "bool", {
+      ignored: IPV6_ALWAYS_ON,
+    }),
+    flagged("final_sleep", "duration", {
+      default: "0s",
+      ignored: UNUSED_BY_INGESTER,
+    }),
+    flagged("tokens_file_path", "string", {
+      description: "File that keeps this member's ring tokens across restarts",
+    }),
+    flagged("availability_zone", "string", {
+      description: "This member's zone",
+    }),
+    flagged("unregister_on_shutdown", "bool", {
+      default: "true",
+      description: "Removes the ingester from the ring when it stops",
+    }),
+    flagged("membership", "string", {
+      default: "auto",
+      description:
+        "When the ingester serves alone, without a quorum: until it has had a peer (`auto`), whenever no other is alive (`single`), or never (`cluster`). With `cluster`, it first becomes ready with a quorum, and removes dead members from the ring once their lines are stored. `cluster`, or `single` with `memberlist.join_members`, also brings the defaults of `--join`",
+      lokitsOnly: true,
+    }),
+    flagged("readiness_check_ring_health", "bool", {
+      default: "true",
+      description: "Readiness at start requires all ring members to be healthy, not only this one",
+    }),
+  ]),
   setting("lifecycler.address", "string", {
     flag: "ingester.lifecycler.addr",
     description:

@@ -10,21 +10,19 @@ const SINGLE_RING_STORE = "a ring has one store, and Consul and etcd are read on
 
 /** The standard ring block, without a token count. */
 export function ring(flagPrefix: string): readonly KeyDefinition[] {
+  const flagged = withFlagPrefix(flagPrefix);
   return [
     ...under("kvstore", kvstore(flagPrefix)),
     ...heartbeat(flagPrefix, "15s"),
-    setting("tokens_file_path", "string", {
-      flag: `${flagPrefix}tokens-file-path`,
+    flagged("tokens_file_path", "string", {
       description: "File that keeps this member's ring tokens across restarts",
     }),
-    setting("zone_awareness_enabled", "bool", {
-      flag: `${flagPrefix}zone-awareness-enabled`,
+    flagged("zone_awareness_enabled", "bool", {
       description: "Places replicas in different zones",
     }),
     ...instance(flagPrefix),
     interfaceNames(flagPrefix),
-    setting("instance_availability_zone", "string", {
-      flag: `${flagPrefix}instance-availability-zone`,
+    flagged("instance_availability_zone", "string", {
       description: "This member's zone",
     }),
   ];
@@ -57,15 +55,14 @@ export function undocumentedRingSizes(replicationFactor: string): readonly KeyDe
 }
 
 function heartbeat(flagPrefix: string, period: string): readonly KeyDefinition[] {
+  const flagged = withFlagPrefix(flagPrefix);
   return [
-    setting("heartbeat_period", "duration", {
+    flagged("heartbeat_period", "duration", {
       default: period,
-      flag: `${flagPrefix}heartbeat-period`,
       description: "How often this member refreshes its ring entry",
     }),
-    setting("heartbeat_timeout", "duration", {
+    flagged("heartbeat_timeout", "duration", {
       default: "1m",
-      flag: `${flagPrefix}heartbeat-timeout`,
       description: "Time without a heartbeat after which a member is considered unhealthy",
     }),
   ];

@@ -1,7 +1,9 @@
 /**
  * Declares the settings of the web UI, a lokits extension. Its block in the file is named `page`.
  */
-import { type KeyDefinition, setting } from "../key-definition.ts";
+import { type KeyDefinition, setting, withFlagPrefix } from "../key-definition.ts";
+
+const flagged = withFlagPrefix("page.");
 
 const QUERY: readonly KeyDefinition[] = [
   setting("name", "string", {
@@ -23,14 +25,12 @@ const LINK: readonly KeyDefinition[] = [
 ];
 
 export const PAGE: readonly KeyDefinition[] = [
-  setting("enabled", "bool", {
+  flagged("enabled", "bool", {
     default: "true",
-    flag: "page.enabled",
     description: "Serves the web UI at `/`",
   }),
-  setting("ask_above", "size", {
+  flagged("ask_above", "size", {
     default: "2GB",
-    flag: "page.ask-above",
     description:
       "The web UI asks for confirmation before a query that may read more than this; 0 for never",
   }),
@@ -51,9 +51,8 @@ export const PAGE: readonly KeyDefinition[] = [
         "Links that the web UI shows beside fields, such as from a trace ID to a tracing UI",
     },
   ),
-  setting("grafana_url", "url", {
+  flagged("grafana_url", "url", {
     default: "",
-    flag: "page.grafana-url",
     description:
       "Grafana URL that the web UI links to; append `?datasource=UID` to select the data source",
   }),

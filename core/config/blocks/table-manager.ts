@@ -2,7 +2,9 @@
  * Declares the settings of Loki's table manager. lokits has none, and accepts them only so that
  * existing files load. Changing one logs a warning.
  */
-import { ignored, type KeyDefinition, setting } from "../key-definition.ts";
+import { ignored, type KeyDefinition, setting, withFlagPrefix } from "../key-definition.ts";
+
+const flagged = withFlagPrefix("table-manager.");
 
 const NO_TABLE_MANAGER = "TSDB tables need no manager; see compactor and retention";
 
@@ -11,18 +13,15 @@ export const TABLE_MANAGER: readonly KeyDefinition[] = [
     flag: "table-manager.throughput-update-disabled",
     ignored: NO_TABLE_MANAGER,
   }),
-  setting("retention_deletes_enabled", "bool", {
-    flag: "table-manager.retention-deletes-enabled",
+  flagged("retention_deletes_enabled", "bool", {
     ignored: NO_TABLE_MANAGER,
   }),
-  setting("retention_period", "span", {
+  flagged("retention_period", "span", {
     default: "0s",
-    flag: "table-manager.retention-period",
     ignored: NO_TABLE_MANAGER,
   }),
-  setting("poll_interval", "duration", {
+  flagged("poll_interval", "duration", {
     default: "2m",
-    flag: "table-manager.poll-interval",
     ignored: NO_TABLE_MANAGER,
   }),
   setting("creation_grace_period", "duration", {

@@ -1,25 +1,30 @@
 /** Declares the settings of `tracing` (trace export) and `analytics` (Loki's usage reports). */
-import { ignoreAll, type KeyDefinition, setting, under } from "../key-definition.ts";
+import {
+  ignoreAll,
+  type KeyDefinition,
+  setting,
+  under,
+  withFlagPrefix,
+} from "../key-definition.ts";
 import { tls } from "./grpc-client.ts";
+
+const flagged = withFlagPrefix("tracing.");
 
 const NO_USAGE_REPORTS = "lokits sends no usage reports";
 
 export const TRACING: readonly KeyDefinition[] = [
-  setting("enabled", "bool", {
+  flagged("enabled", "bool", {
     default: "true",
-    flag: "tracing.enabled",
     description: "Exports traces, if an OTLP endpoint is also configured",
   }),
-  setting("otlp_endpoint", "url", {
+  flagged("otlp_endpoint", "url", {
     default: "",
-    flag: "tracing.otlp-endpoint",
     description:
       "OTLP/HTTP endpoint for traces, such as `http://collector:4318/v1/traces`; by default `OTEL_EXPORTER_OTLP_ENDPOINT`",
     lokitsOnly: true,
   }),
-  setting("sample_ratio", "float", {
+  flagged("sample_ratio", "float", {
     default: "1",
-    flag: "tracing.sample-ratio",
     description: "Fraction of new traces that are sampled",
     lokitsOnly: true,
   }),
