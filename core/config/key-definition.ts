@@ -79,7 +79,7 @@ const EMPTY_DEFAULTS = new Map<KeyType, DefaultText>([
 ]);
 
 /** Declares a setting. */
-export function setting(key: string, type: KeyType, options: SettingOptions): KeyDefinition {
+export function setting(key: string, type: KeyType, options: SettingOptions = {}): KeyDefinition {
   const { default: defaultValue = EMPTY_DEFAULTS.get(type), flag = "", ...metadata } = options;
   return [key, type, defaultValue, flag, metadata];
 }

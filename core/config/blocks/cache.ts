@@ -124,48 +124,33 @@ export function cache(
       description: "Lifetime of entries in the in-process results cache",
       ...embeddedNote,
     }),
-    flagged("fifocache.max_size_bytes", "string", {
-      default: "1GB",
-      ignored: ignoredReason,
-      removedInLoki3: true,
-    }),
-    flagged("fifocache.max_size_items", "int", {
-      default: "0",
-      ignored: ignoredReason,
-      removedInLoki3: true,
-    }),
-    flagged("fifocache.ttl", "duration", {
-      default: "1h",
-      ignored: ignoredReason,
-      removedInLoki3: true,
-    }),
-    setting("fifocache.validity", "duration", {
-      default: "0s",
-      flag: `${flagPrefix}fifocache.duration`,
-      ignored: ignoredReason,
-      removedInLoki3: true,
-    }),
-    flagged("fifocache.size", "int", {
-      default: "0",
-      ignored: ignoredReason,
-      removedInLoki3: true,
-    }),
-    setting("fifocache.purgeinterval", "duration", {
-      ignored: ignoredReason,
-      removedInLoki3: true,
-    }),
-    setting("async_cache_write_back_concurrency", "int", {
-      default: "16",
-      flag: `${flagPrefix}max-async-cache-write-back-concurrency`,
-      ignored: ignoredReason,
-      removedInLoki3: true,
-    }),
-    setting("async_cache_write_back_buffer_size", "int", {
-      default: "500",
-      flag: `${flagPrefix}max-async-cache-write-back-buffer-size`,
-      ignored: ignoredReason,
-      removedInLoki3: true,
-    }),
+    ...markAll({ ignored: ignoredReason, removedInLoki3: true }, [
+      flagged("fifocache.max_size_bytes", "string", {
+        default: "1GB",
+      }),
+      flagged("fifocache.max_size_items", "int", {
+        default: "0",
+      }),
+      flagged("fifocache.ttl", "duration", {
+        default: "1h",
+      }),
+      setting("fifocache.validity", "duration", {
+        default: "0s",
+        flag: `${flagPrefix}fifocache.duration`,
+      }),
+      flagged("fifocache.size", "int", {
+        default: "0",
+      }),
+      setting("fifocache.purgeinterval", "duration"),
+      setting("async_cache_write_back_concurrency", "int", {
+        default: "16",
+        flag: `${flagPrefix}max-async-cache-write-back-concurrency`,
+      }),
+      setting("async_cache_write_back_buffer_size", "int", {
+        default: "500",
+        flag: `${flagPrefix}max-async-cache-write-back-buffer-size`,
+      }),
+    ]),
     setting("memcached_client.tls_enabled", "bool", {
       flag: `${flagPrefix}memcached.tls-enabled`,
       description: "Connects with TLS",

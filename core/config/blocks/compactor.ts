@@ -53,45 +53,40 @@ export const COMPACTOR: readonly KeyDefinition[] = [
     default: "0s",
     description: "Time allowed for retention on one table per pass; 0 for no limit",
   }),
-  flagged("retention_size", "size", {
-    default: "0",
-    description:
-      "Size limit of the store; above it the oldest days of all tenants are deleted; 0 for no limit",
-    lokitsOnly: true,
-  }),
-  flagged("retention_confirm", "bool", {
-    description:
-      "Confirms the retention periods that are configured at the next start. A shorter period needs this, and so does a first period for a store that has lines. Until then it is not applied, and the log reports what it would delete. To confirm another change, run one pass without this setting first",
-    lokitsOnly: true,
-  }),
-  flagged("take_over_bucket", "bool", {
-    description:
-      "Lets a server without schema_config compact a bucket that another program wrote. It is needed until the first compaction",
-    lokitsOnly: true,
-  }),
-  flagged("recover_orphans", "bool", {
-    default: "true",
-    description: "Indexes the chunks that a crash of this installation's servers left unindexed",
-    lokitsOnly: true,
-  }),
-  flagged("merge_overlaps", "bool", {
-    default: "true",
-    description:
-      "Removes the copies of lines from overlapping chunks, such as those of replicas, in days of any age",
-    lokitsOnly: true,
-  }),
-  flagged("join_after", "duration", {
-    default: "0s",
-    description:
-      "Time after the end of a day at which each stream's small chunks are merged and deduplicated; 0 for never",
-    lokitsOnly: true,
-  }),
-  flagged("pack_after", "duration", {
-    default: "0s",
-    description:
-      "Time after the end of a day at which its chunks are recompressed at a higher level; 0 for never",
-    lokitsOnly: true,
-  }),
+  ...markAll({ lokitsOnly: true }, [
+    flagged("retention_size", "size", {
+      default: "0",
+      description:
+        "Size limit of the store; above it the oldest days of all tenants are deleted; 0 for no limit",
+    }),
+    flagged("retention_confirm", "bool", {
+      description:
+        "Confirms the retention periods that are configured at the next start. A shorter period needs this, and so does a first period for a store that has lines. Until then it is not applied, and the log reports what it would delete. To confirm another change, run one pass without this setting first",
+    }),
+    flagged("take_over_bucket", "bool", {
+      description:
+        "Lets a server without schema_config compact a bucket that another program wrote. It is needed until the first compaction",
+    }),
+    flagged("recover_orphans", "bool", {
+      default: "true",
+      description: "Indexes the chunks that a crash of this installation's servers left unindexed",
+    }),
+    flagged("merge_overlaps", "bool", {
+      default: "true",
+      description:
+        "Removes the copies of lines from overlapping chunks, such as those of replicas, in days of any age",
+    }),
+    flagged("join_after", "duration", {
+      default: "0s",
+      description:
+        "Time after the end of a day at which each stream's small chunks are merged and deduplicated; 0 for never",
+    }),
+    flagged("pack_after", "duration", {
+      default: "0s",
+      description:
+        "Time after the end of a day at which its chunks are recompressed at a higher level; 0 for never",
+    }),
+  ]),
   flagged("delete_request_store", "string", {
     description: "Store that holds delete requests, such as `s3` or `filesystem`",
   }),
@@ -154,41 +149,31 @@ export const COMPACTOR: readonly KeyDefinition[] = [
     ignored: "delete requests are stored as separate objects in compactor.delete_request_store",
     addedInLoki3: true,
   }),
-  flagged("horizontal_scaling_mode", "string", {
-    default: "disabled",
-    ignored: UNUSED_BY_BACKEND_CLIENTS,
-    addedInLoki3: true,
-  }),
-  setting("worker_config.num_sub_workers", "int", {
-    default: "4",
-    flag: "compactor.worker.num-sub-workers",
-    ignored: UNUSED_BY_BACKEND_CLIENTS,
-    addedInLoki3: true,
-  }),
-  setting("jobs_config.deletion.deletion_manifest_store_prefix", "string", {
-    default: "__deletion_manifest__/",
-    flag: "compactor.jobs.deletion.deletion-manifest-store-prefix",
-    ignored: UNUSED_BY_BACKEND_CLIENTS,
-    addedInLoki3: true,
-  }),
-  setting("jobs_config.deletion.chunk_processing_concurrency", "int", {
-    default: "3",
-    flag: "compactor.jobs.deletion.chunk-processing-concurrency",
-    ignored: UNUSED_BY_BACKEND_CLIENTS,
-    addedInLoki3: true,
-  }),
-  setting("jobs_config.deletion.timeout", "duration", {
-    default: "15m",
-    flag: "compactor.jobs.deletion.timeout",
-    ignored: UNUSED_BY_BACKEND_CLIENTS,
-    addedInLoki3: true,
-  }),
-  setting("jobs_config.deletion.max_retries", "int", {
-    default: "3",
-    flag: "compactor.jobs.deletion.max-retries",
-    ignored: UNUSED_BY_BACKEND_CLIENTS,
-    addedInLoki3: true,
-  }),
+  ...markAll({ ignored: UNUSED_BY_BACKEND_CLIENTS, addedInLoki3: true }, [
+    flagged("horizontal_scaling_mode", "string", {
+      default: "disabled",
+    }),
+    setting("worker_config.num_sub_workers", "int", {
+      default: "4",
+      flag: "compactor.worker.num-sub-workers",
+    }),
+    setting("jobs_config.deletion.deletion_manifest_store_prefix", "string", {
+      default: "__deletion_manifest__/",
+      flag: "compactor.jobs.deletion.deletion-manifest-store-prefix",
+    }),
+    setting("jobs_config.deletion.chunk_processing_concurrency", "int", {
+      default: "3",
+      flag: "compactor.jobs.deletion.chunk-processing-concurrency",
+    }),
+    setting("jobs_config.deletion.timeout", "duration", {
+      default: "15m",
+      flag: "compactor.jobs.deletion.timeout",
+    }),
+    setting("jobs_config.deletion.max_retries", "int", {
+      default: "3",
+      flag: "compactor.jobs.deletion.max-retries",
+    }),
+  ]),
   flagged("deletion_marker_object_store_prefix", "string", {
     description: "Prefix from which Loki's retention markers are imported",
     addedInLoki3: true,

@@ -2,7 +2,7 @@
  * Declares the settings of the distributor, which validates pushes and forwards them to ingesters.
  */
 import { OTLP_INDEX_LABELS } from "../../model/default-limits.ts";
-import { type KeyDefinition, setting, under, withFlagPrefix } from "../key-definition.ts";
+import { type KeyDefinition, markAll, setting, under, withFlagPrefix } from "../key-definition.ts";
 import { basicRing } from "./kvstore.ts";
 import { UNUSED_BY_SCHEDULING } from "./shared-reasons.ts";
 
@@ -74,48 +74,24 @@ export const DISTRIBUTOR: readonly KeyDefinition[] = [
       "Stream policies for all tenants, in the form of `limits_config.policy_stream_mapping`",
     addedInLoki3: true,
   }),
-  flagged("kafka_writes_enabled", "bool", {
-    ignored: DIRECT_WRITES,
-    addedInLoki3: true,
-  }),
-  flagged("ingester_writes_enabled", "bool", {
-    default: "true",
-    ignored: DIRECT_WRITES,
-    addedInLoki3: true,
-  }),
-  flagged("ingest_limits_enabled", "bool", {
-    ignored: DIRECT_WRITES,
-    addedInLoki3: true,
-  }),
-  flagged("ingest_limits_dry_run_enabled", "bool", {
-    ignored: DIRECT_WRITES,
-    addedInLoki3: true,
-  }),
-  flagged("dataobj_tee.enabled", "bool", {
-    ignored: DIRECT_WRITES,
-    addedInLoki3: true,
-  }),
-  flagged("dataobj_tee.topic", "string", {
-    ignored: DIRECT_WRITES,
-    addedInLoki3: true,
-  }),
-  flagged("dataobj_tee.max_buffered_bytes", "int", {
-    default: "104857600",
-    ignored: DIRECT_WRITES,
-    addedInLoki3: true,
-  }),
-  flagged("dataobj_tee.per_partition_rate_bytes", "int", {
-    default: "1048576",
-    ignored: DIRECT_WRITES,
-    addedInLoki3: true,
-  }),
-  flagged("dataobj_tee.debug_metrics_enabled", "bool", {
-    ignored: DIRECT_WRITES,
-    addedInLoki3: true,
-  }),
-  flagged("dataobj_tee.rate_batch_window", "duration", {
-    default: "0s",
-    ignored: DIRECT_WRITES,
-    addedInLoki3: true,
-  }),
+  ...markAll({ ignored: DIRECT_WRITES, addedInLoki3: true }, [
+    flagged("kafka_writes_enabled", "bool"),
+    flagged("ingester_writes_enabled", "bool", {
+      default: "true",
+    }),
+    flagged("ingest_limits_enabled", "bool"),
+    flagged("ingest_limits_dry_run_enabled", "bool"),
+    flagged("dataobj_tee.enabled", "bool"),
+    flagged("dataobj_tee.topic", "string"),
+    flagged("dataobj_tee.max_buffered_bytes", "int", {
+      default: "104857600",
+    }),
+    flagged("dataobj_tee.per_partition_rate_bytes", "int", {
+      default: "1048576",
+    }),
+    flagged("dataobj_tee.debug_metrics_enabled", "bool"),
+    flagged("dataobj_tee.rate_batch_window", "duration", {
+      default: "0s",
+    }),
+  ]),
 ];

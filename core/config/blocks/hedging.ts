@@ -47,9 +47,9 @@ export function congestionControl(flagPrefix: string): readonly KeyDefinition[] 
       default: "2",
       flag: `${flagPrefix}retry.strategy.limited.limit`,
     }),
-    setting("hedging.config.at", "duration", {}),
-    setting("hedging.config.up_to", "int", {}),
-    setting("hedging.config.max_per_second", "int", {}),
+    setting("hedging.config.at", "duration"),
+    setting("hedging.config.up_to", "int"),
+    setting("hedging.config.max_per_second", "int"),
     setting("hedging.strategy", "string", {
       flag: `${flagPrefix}hedge.strategy`,
     }),

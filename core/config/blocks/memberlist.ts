@@ -3,7 +3,7 @@
  * share their hash rings without Consul or etcd.
  */
 
-import { type KeyDefinition, setting, withFlagPrefix } from "../key-definition.ts";
+import { type KeyDefinition, markAll, setting, withFlagPrefix } from "../key-definition.ts";
 import { tlsIdentity } from "./grpc-client.ts";
 
 const flagged = withFlagPrefix("memberlist.");
@@ -130,62 +130,41 @@ export const MEMBERLIST: readonly KeyDefinition[] = [
   flagged("tls_min_version", "string", {
     description: "Oldest TLS version allowed: `VersionTLS12` or `VersionTLS13`",
   }),
-  flagged("notify_interval", "duration", {
-    default: "0s",
-    ignored: UNUSED_BY_MEMBERLIST,
-    addedInLoki3: true,
-  }),
-  setting("abort_if_cluster_fast_join_fails", "bool", {
-    flag: "memberlist.abort-if-fast-join-fails",
-    ignored: UNUSED_BY_MEMBERLIST,
-    addedInLoki3: true,
-  }),
-  setting("abort_if_cluster_fast_join_fails_min_nodes", "int", {
-    default: "1",
-    flag: "memberlist.abort-if-fast-join-fails-min-nodes",
-    ignored: UNUSED_BY_MEMBERLIST,
-    addedInLoki3: true,
-  }),
-  flagged("rejoin_seed_nodes", "strings", {
-    ignored: UNUSED_BY_MEMBERLIST,
-    addedInLoki3: true,
-  }),
-  flagged("obsolete_entries_timeout", "duration", {
-    default: "30s",
-    ignored: UNUSED_BY_MEMBERLIST,
-    addedInLoki3: true,
-  }),
+  ...markAll({ ignored: UNUSED_BY_MEMBERLIST, addedInLoki3: true }, [
+    flagged("notify_interval", "duration", {
+      default: "0s",
+    }),
+    setting("abort_if_cluster_fast_join_fails", "bool", {
+      flag: "memberlist.abort-if-fast-join-fails",
+    }),
+    setting("abort_if_cluster_fast_join_fails_min_nodes", "int", {
+      default: "1",
+      flag: "memberlist.abort-if-fast-join-fails-min-nodes",
+    }),
+    flagged("rejoin_seed_nodes", "strings"),
+    flagged("obsolete_entries_timeout", "duration", {
+      default: "30s",
+    }),
+  ]),
   flagged("broadcast_timeout_for_local_updates_on_shutdown", "duration", {
     default: "10s",
     description: "How long a shutdown waits for pending ring updates to be sent",
     addedInLoki3: true,
   }),
-  flagged("watch_prefix_buffer_size", "int", {
-    default: "128",
-    ignored: UNUSED_BY_MEMBERLIST,
-    addedInLoki3: true,
-  }),
-  flagged("max_concurrent_writes", "int", {
-    default: "3",
-    ignored: UNUSED_BY_MEMBERLIST,
-    addedInLoki3: true,
-  }),
-  flagged("acquire_writer_timeout", "duration", {
-    default: "250ms",
-    ignored: UNUSED_BY_MEMBERLIST,
-    addedInLoki3: true,
-  }),
-  flagged("zone_aware_routing.enabled", "bool", {
-    ignored: UNUSED_BY_MEMBERLIST,
-    addedInLoki3: true,
-  }),
-  flagged("zone_aware_routing.instance_availability_zone", "string", {
-    ignored: UNUSED_BY_MEMBERLIST,
-    addedInLoki3: true,
-  }),
-  flagged("zone_aware_routing.role", "string", {
-    default: "member",
-    ignored: UNUSED_BY_MEMBERLIST,
-    addedInLoki3: true,
-  }),
+  ...markAll({ ignored: UNUSED_BY_MEMBERLIST, addedInLoki3: true }, [
+    flagged("watch_prefix_buffer_size", "int", {
+      default: "128",
+    }),
+    flagged("max_concurrent_writes", "int", {
+      default: "3",
+    }),
+    flagged("acquire_writer_timeout", "duration", {
+      default: "250ms",
+    }),
+    flagged("zone_aware_routing.enabled", "bool"),
+    flagged("zone_aware_routing.instance_availability_zone", "string"),
+    flagged("zone_aware_routing.role", "string", {
+      default: "member",
+    }),
+  ]),
 ];

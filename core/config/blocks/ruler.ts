@@ -2,7 +2,14 @@
  * Declares the settings of the ruler, which periodically evaluates recording and alerting rules.
  */
 
-import { ignored, type KeyDefinition, setting, under, withFlagPrefix } from "../key-definition.ts";
+import {
+  ignored,
+  type KeyDefinition,
+  markAll,
+  setting,
+  under,
+  withFlagPrefix,
+} from "../key-definition.ts";
 import { azure } from "./azure.ts";
 import { gcs } from "./gcs.ts";
 import { grpcClient, tls } from "./grpc-client.ts";
@@ -218,62 +225,52 @@ export const RULER: readonly KeyDefinition[] = [
     description: "Sends the tenant in `X-Scope-OrgID`",
     addedInLoki3: true,
   }),
-  flagged("storage.local.writable", "bool", {
-    description: "Lets the rules API change the rule files",
-    lokitsOnly: true,
-  }),
-  flagged("webhook_url", "secret", {
-    description:
-      "URL of a chat service or other webhook, which is called when an alert fires and when it resolves",
-    lokitsOnly: true,
-  }),
-  flagged("webhook_format", "string", {
-    description:
-      "Body for the webhook: `slack`, `discord`, `ntfy` or `alertmanager`. The last is the default, except for Slack's and Discord's own URLs",
-    lokitsOnly: true,
-  }),
-  flagged("webhook_template", "secret", {
-    description: "Go template for the webhook's body, instead of a format",
-    lokitsOnly: true,
-  }),
-  setting("webhook_headers", "free", {
-    description: "HTTP headers for the webhook, by name",
-    lokitsOnly: true,
-  }),
-  flagged("webhook_repeat_interval", "span", {
-    description:
-      "How often the webhook is reminded of a firing alert; 0 for never. By default 4h, but never with the format `alertmanager`",
-    lokitsOnly: true,
-  }),
-  flagged("max_text_per_tenant", "size", {
-    default: "16MB",
-    description:
-      "Characters of labels and annotations that one tenant's rules may hold; a rule that needs more fails; 0 for no limit",
-    lokitsOnly: true,
-  }),
-  flagged("max_text", "size", {
-    default: "64MB",
-    description: "Like `max_text_per_tenant`, but for all tenants of this process together",
-    lokitsOnly: true,
-  }),
-  flagged("sample_lines", "int", {
-    default: "0",
-    description: "Number of recent log lines attached to every alert",
-    lokitsOnly: true,
-  }),
-  flagged("page_url", "url", {
-    default: "",
-    description:
-      "Public URL of the web UI, for links from alerts to their lines; by default `auth.oidc.ui_url`",
-    lokitsOnly: true,
-  }),
-  flagged("allowed_targets", "strings", {
-    description: "If set, per-tenant overrides may send alerts and samples only to these hosts",
-    lokitsOnly: true,
-  }),
-  flagged("evaluation.max_concurrent", "int", {
-    default: "8",
-    description: "Maximum number of concurrent rule queries",
-    lokitsOnly: true,
-  }),
+  ...markAll({ lokitsOnly: true }, [
+    flagged("storage.local.writable", "bool", {
+      description: "Lets the rules API change the rule files",
+    }),
+    flagged("webhook_url", "secret", {
+      description:
+        "URL of a chat service or other webhook, which is called when an alert fires and when it resolves",
+    }),
+    flagged("webhook_format", "string", {
+      description:
+        "Body for the webhook: `slack`, `discord`, `ntfy` or `alertmanager`. The last is the default, except for Slack's and Discord's own URLs",
+    }),
+    flagged("webhook_template", "secret", {
+      description: "Go template for the webhook's body, instead of a format",
+    }),
+    setting("webhook_headers", "free", {
+      description: "HTTP headers for the webhook, by name",
+    }),
+    flagged("webhook_repeat_interval", "span", {
+      description:
+        "How often the webhook is reminded of a firing alert; 0 for never. By default 4h, but never with the format `alertmanager`",
+    }),
+    flagged("max_text_per_tenant", "size", {
+      default: "16MB",
+      description:
+        "Characters of labels and annotations that one tenant's rules may hold; a rule that needs more fails; 0 for no limit",
+    }),
+    flagged("max_text", "size", {
+      default: "64MB",
+      description: "Like `max_text_per_tenant`, but for all tenants of this process together",
+    }),
+    flagged("sample_lines", "int", {
+      default: "0",
+      description: "Number of recent log lines attached to every alert",
+    }),
+    flagged("page_url", "url", {
+      default: "",
+      description:
+        "Public URL of the web UI, for links from alerts to their lines; by default `auth.oidc.ui_url`",
+    }),
+    flagged("allowed_targets", "strings", {
+      description: "If set, per-tenant overrides may send alerts and samples only to these hosts",
+    }),
+    flagged("evaluation.max_concurrent", "int", {
+      default: "8",
+      description: "Maximum number of concurrent rule queries",
+    }),
+  ]),
 ];

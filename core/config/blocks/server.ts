@@ -2,7 +2,7 @@
  * Declares the settings of the `server` block: the HTTP and gRPC listeners, their TLS and request
  * limits, and the server's own log. `ignored` gives the reason why a Loki setting has no effect.
  */
-import { type KeyDefinition, setting, under, withFlagPrefix } from "../key-definition.ts";
+import { type KeyDefinition, markAll, setting, under, withFlagPrefix } from "../key-definition.ts";
 
 const flagged = withFlagPrefix("server.");
 
@@ -158,95 +158,77 @@ export const SERVER: readonly KeyDefinition[] = [
     flag: "server.path-prefix",
     description: "URL prefix of all routes, such as `/logs`",
   }),
-  flagged("grpc_collect_max_streams_by_conn", "bool", {
-    default: "true",
-    ignored: GRPC_DEFAULTS,
-    addedInLoki3: true,
-  }),
-  flagged("proxy_protocol_enabled", "bool", {
-    addedInLoki3: true,
-    ignored: "list proxies in server.trusted_proxies",
-  }),
-  flagged("report_grpc_codes_in_instrumentation_label_enabled", "bool", {
-    ignored: "the status labels of gRPC metrics are not configurable",
-    addedInLoki3: true,
-  }),
-  setting("http_server_read_header_timeout", "duration", {
-    default: "0s",
-    flag: "server.http-read-header-timeout",
-    ignored: "server.http_server_read_timeout covers both the headers and the body",
-    addedInLoki3: true,
-  }),
-  flagged("http_log_closed_connections_without_response_enabled", "bool", {
-    ignored: NO_REQUEST_DETAILS,
-    addedInLoki3: true,
-  }),
-  setting("grpc_server_num_workers", "int", {
-    default: "0",
-    flag: "server.grpc.num-workers",
-    ignored: GRPC_DEFAULTS,
-    addedInLoki3: true,
-  }),
-  setting("grpc_server_stats_tracking_enabled", "bool", {
-    default: "true",
-    flag: "server.grpc.stats-tracking-enabled",
-    ignored: GRPC_DEFAULTS,
-    addedInLoki3: true,
-  }),
-  setting("grpc_server_recv_buffer_pools_enabled", "bool", {
-    flag: "server.grpc.recv-buffer-pools-enabled",
-    ignored: GRPC_DEFAULTS,
-    addedInLoki3: true,
-  }),
-  flagged("log_source_ips_full", "bool", {
-    ignored: NO_REQUEST_DETAILS,
-    addedInLoki3: true,
-  }),
-  flagged("trace_request_headers", "bool", {
-    ignored: NO_REQUEST_DETAILS,
-    addedInLoki3: true,
-  }),
-  setting("trace_request_exclude_headers_list", "string", {
-    flag: "server.trace-request-headers-exclude-list",
-    ignored: NO_REQUEST_DETAILS,
-    addedInLoki3: true,
-  }),
-  flagged("cluster_validation.label", "string", {
-    ignored: NO_CLUSTER_LABEL,
-    addedInLoki3: true,
-  }),
-  flagged("cluster_validation.additional_labels", "string", {
-    ignored: NO_CLUSTER_LABEL,
-    addedInLoki3: true,
-  }),
-  flagged("cluster_validation.grpc.enabled", "bool", {
-    ignored: GRPC_DEFAULTS,
-    addedInLoki3: true,
-  }),
-  flagged("cluster_validation.grpc.soft_validation", "bool", {
-    ignored: GRPC_DEFAULTS,
-    addedInLoki3: true,
-  }),
-  flagged("cluster_validation.http.enabled", "bool", {
-    ignored: NO_CLUSTER_LABEL,
-    addedInLoki3: true,
-  }),
-  flagged("cluster_validation.http.soft_validation", "bool", {
-    ignored: NO_CLUSTER_LABEL,
-    addedInLoki3: true,
-  }),
-  flagged("cluster_validation.http.excluded_paths", "string", {
-    ignored: NO_CLUSTER_LABEL,
-    addedInLoki3: true,
-  }),
-  flagged("cluster_validation.http.excluded_user_agents", "string", {
-    ignored: NO_CLUSTER_LABEL,
-    addedInLoki3: true,
-  }),
-  flagged("create_new_traces", "bool", {
-    ignored: NO_REQUEST_DETAILS,
-    addedInLoki3: true,
-  }),
+  ...markAll({ addedInLoki3: true }, [
+    flagged("grpc_collect_max_streams_by_conn", "bool", {
+      default: "true",
+      ignored: GRPC_DEFAULTS,
+    }),
+    flagged("proxy_protocol_enabled", "bool", {
+      ignored: "list proxies in server.trusted_proxies",
+    }),
+    flagged("report_grpc_codes_in_instrumentation_label_enabled", "bool", {
+      ignored: "the status labels of gRPC metrics are not configurable",
+    }),
+    setting("http_server_read_header_timeout", "duration", {
+      default: "0s",
+      flag: "server.http-read-header-timeout",
+      ignored: "server.http_server_read_timeout covers both the headers and the body",
+    }),
+    flagged("http_log_closed_connections_without_response_enabled", "bool", {
+      ignored: NO_REQUEST_DETAILS,
+    }),
+    setting("grpc_server_num_workers", "int", {
+      default: "0",
+      flag: "server.grpc.num-workers",
+      ignored: GRPC_DEFAULTS,
+    }),
+    setting("grpc_server_stats_tracking_enabled", "bool", {
+      default: "true",
+      flag: "server.grpc.stats-tracking-enabled",
+      ignored: GRPC_DEFAULTS,
+    }),
+    setting("grpc_server_recv_buffer_pools_enabled", "bool", {
+      flag: "server.grpc.recv-buffer-pools-enabled",
+      ignored: GRPC_DEFAULTS,
+    }),
+    flagged("log_source_ips_full", "bool", {
+      ignored: NO_REQUEST_DETAILS,
+    }),
+    flagged("trace_request_headers", "bool", {
+      ignored: NO_REQUEST_DETAILS,
+    }),
+    setting("trace_request_exclude_headers_list", "string", {
+      flag: "server.trace-request-headers-exclude-list",
+      ignored: NO_REQUEST_DETAILS,
+    }),
+    flagged("cluster_validation.label", "string", {
+      ignored: NO_CLUSTER_LABEL,
+    }),
+    flagged("cluster_validation.additional_labels", "string", {
+      ignored: NO_CLUSTER_LABEL,
+    }),
+    flagged("cluster_validation.grpc.enabled", "bool", {
+      ignored: GRPC_DEFAULTS,
+    }),
+    flagged("cluster_validation.grpc.soft_validation", "bool", {
+      ignored: GRPC_DEFAULTS,
+    }),
+    flagged("cluster_validation.http.enabled", "bool", {
+      ignored: NO_CLUSTER_LABEL,
+    }),
+    flagged("cluster_validation.http.soft_validation", "bool", {
+      ignored: NO_CLUSTER_LABEL,
+    }),
+    flagged("cluster_validation.http.excluded_paths", "string", {
+      ignored: NO_CLUSTER_LABEL,
+    }),
+    flagged("cluster_validation.http.excluded_user_agents", "string", {
+      ignored: NO_CLUSTER_LABEL,
+    }),
+    flagged("create_new_traces", "bool", {
+      ignored: NO_REQUEST_DETAILS,
+    }),
+  ]),
   flagged("admin_routes", "string", {
     default: "loopback",
     description:

@@ -3,7 +3,14 @@
  * and the caches in front of them. `ignored` gives the reason why a Loki setting has no effect.
  */
 
-import { ignored, type KeyDefinition, setting, under, withFlagPrefix } from "../key-definition.ts";
+import {
+  ignored,
+  type KeyDefinition,
+  markAll,
+  setting,
+  under,
+  withFlagPrefix,
+} from "../key-definition.ts";
 import { azure } from "./azure.ts";
 import { cache } from "./cache.ts";
 import { gcs } from "./gcs.ts";
@@ -82,45 +89,40 @@ export const STORAGE: readonly KeyDefinition[] = [
     lokitsOnly: true,
   }),
   ...SHIPPERS,
-  flagged("memory_cache_bytes", "size", {
-    default: "0",
-    description:
-      "Total size of all in-process caches; 0 for 1/4 of the memory limit plus the cache sizes that are set explicitly",
-    lokitsOnly: true,
-  }),
-  flagged("chunk_cache_bytes", "size", {
-    default: "32MB",
-    description:
-      "Size of the cache of compressed chunks. Unless set, between 1/32 and 1/16 of the memory limit, and at most 8MB on a local disk",
-    lokitsOnly: true,
-  }),
-  flagged("index_segment_cache_bytes", "size", {
-    default: "0",
-    description: "Size of the cache of decoded index segments; 0 for 1/12 of the memory limit",
-    lokitsOnly: true,
-  }),
-  flagged("disk_cache_bytes", "size", {
-    default: "0",
-    description:
-      "Size of the index files and index segments in `cache_location`; 0 for 1/4 of the disk, up to 10GB. The cache shrinks as the disk fills",
-    lokitsOnly: true,
-  }),
-  flagged("local_segments_size", "size", {
-    default: "10GB",
-    description: "With --read-only, the disk space for index segments; the newest days get it",
-    lokitsOnly: true,
-  }),
-  flagged("local_segments_days", "int", {
-    default: "14",
-    description: "With --read-only, how many of the newest days are read to build index segments",
-    lokitsOnly: true,
-  }),
-  flagged("index_segments", "bool", {
-    default: "true",
-    description:
-      "Write and use index segments, below lokits/segments/, which let queries skip the text of chunks",
-    lokitsOnly: true,
-  }),
+  ...markAll({ lokitsOnly: true }, [
+    flagged("memory_cache_bytes", "size", {
+      default: "0",
+      description:
+        "Total size of all in-process caches; 0 for 1/4 of the memory limit plus the cache sizes that are set explicitly",
+    }),
+    flagged("chunk_cache_bytes", "size", {
+      default: "32MB",
+      description:
+        "Size of the cache of compressed chunks. Unless set, between 1/32 and 1/16 of the memory limit, and at most 8MB on a local disk",
+    }),
+    flagged("index_segment_cache_bytes", "size", {
+      default: "0",
+      description: "Size of the cache of decoded index segments; 0 for 1/12 of the memory limit",
+    }),
+    flagged("disk_cache_bytes", "size", {
+      default: "0",
+      description:
+        "Size of the index files and index segments in `cache_location`; 0 for 1/4 of the disk, up to 10GB. The cache shrinks as the disk fills",
+    }),
+    flagged("local_segments_size", "size", {
+      default: "10GB",
+      description: "With --read-only, the disk space for index segments; the newest days get it",
+    }),
+    flagged("local_segments_days", "int", {
+      default: "14",
+      description: "With --read-only, how many of the newest days are read to build index segments",
+    }),
+    flagged("index_segments", "bool", {
+      default: "true",
+      description:
+        "Write and use index segments, below lokits/segments/, which let queries skip the text of chunks",
+    }),
+  ]),
   ...under("congestion_control", congestionControl("store.congestion-control.")),
   ...under("object_store", [...OBJECT_STORE, ...NAMED_OBJECT_STORES]),
   ignored("bloom_shipper", "lokits has no such component", { addedInLoki3: true }),
