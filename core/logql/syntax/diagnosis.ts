@@ -331,12 +331,6 @@ function getRegexAdvice(text: string, message: string): Advice | undefined {
 // Advice for syntax borrowed from PromQL, SQL, shells or JavaScript. `fix` gives the LogQL
 // equivalent.
 
-interface Mistake {
-  readonly start: number;
-  readonly end: number;
-  readonly fix: string;
-}
-
 type Fix = string | ((found: RegExpExecArray) => string);
 
 /** Patterns are tried at token starts, and the first match wins. */
@@ -380,7 +374,7 @@ function findCommonMistake(
   text: string,
   offset: number,
   starts: readonly number[],
-): Mistake | undefined {
+): Advice | undefined {
   for (const [pattern, fix] of MISTAKES) {
     for (const start of starts) {
       pattern.lastIndex = start;

@@ -198,26 +198,11 @@ export function isDigit(char: string): boolean {
 
 // Numbers are scanned like Go's text/scanner, with its error texts.
 
-/** The part of the scanner that number scanning uses. */
-interface NumberScanner {
-  readonly text: string;
-  readonly index: number;
-  /** The next character, "" at the end. */
-  readonly char: string;
-  advance(): void;
-  /** The number so far. */
-  lexeme(): string;
-  fail(reason: string): void;
-}
-
 /**
  * Scans a number in Go syntax, with an optional base prefix, underscores, fraction and exponent.
  * `startsWithDot` means that the caller has already consumed a leading `.`.
  */
-function scanNumber(
-  scanner: NumberScanner,
-  { startsWithDot }: { startsWithDot: boolean },
-): "number" {
+function scanNumber(scanner: TextScanner, { startsWithDot }: { startsWithDot: boolean }): "number" {
   let isFraction = startsWithDot;
   // The base prefix: "x", "o" or "b", "0" for a plain leading zero, or "" for none.
   let prefix = "";
@@ -254,7 +239,7 @@ function scanNumber(
   return "number";
 }
 
-function scanExponent(scanner: NumberScanner, prefix: string): boolean {
+function scanExponent(scanner: TextScanner, prefix: string): boolean {
   const letter = scanner.char.toLowerCase();
   if (letter !== "e" && letter !== "p") return false;
   // In `1PB` and `1PiB`, the letter starts a unit.
@@ -271,7 +256,7 @@ function scanExponent(scanner: NumberScanner, prefix: string): boolean {
   return true;
 }
 
-function scanDigits(scanner: NumberScanner, isHex: boolean): string {
+function scanDigits(scanner: TextScanner, isHex: boolean): string {
   const digit = isHex ? /^[0-9a-fA-F_]$/ : /^[0-9_]$/;
   let digits = "";
   for (; digit.test(scanner.char); scanner.advance()) digits += scanner.char;
