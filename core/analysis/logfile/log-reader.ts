@@ -6,6 +6,7 @@
  * continuation lines) is held back for the next batch, so that stack traces stay together.
  */
 
+import { isUtf8 } from "node:buffer";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { CR_ALONE, hasCrLineEnds } from "../../lib/text/encoding.ts";
 import { BadRequest } from "../../model/errors.ts";
@@ -397,13 +398,4 @@ function findLastEventStart(text: Uint8Array, timestamper: LineTimestamper): num
     stop = start - 1;
   }
   return 0;
-}
-
-function isUtf8(text: Uint8Array): boolean {
-  try {
-    new TextDecoder("utf-8", { fatal: true }).decode(text);
-    return true;
-  } catch {
-    return false;
-  }
 }
