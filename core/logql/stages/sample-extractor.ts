@@ -96,16 +96,15 @@ export function compileExtractor(
 /** The source of a sample's value: the constant 1, the line's size, or an unwrapped label. */
 type ValueSource = "one" | "bytes" | UnwrapValue;
 
-/** Compiled once per query. It creates a StreamExtractor for each stream. */
+/** Compiled once per query. It creates a StreamExtractor for each stream, and they share its fields. */
 export class Extractor {
-  readonly #runner: StageRunner;
+  readonly runner: StageRunner;
+  readonly valueSource: ValueSource;
+  readonly digester: SeriesDigester | undefined;
+  /** A reader of only the metadata names that the query needs, if those are known. */
+  readonly metadataReader: MetadataReader | undefined;
+  readonly options: ExtractorOptions;
   readonly #projection: Projection;
-  readonly #digester: SeriesDigester | undefined;
-  readonly #valueSource: ValueSource;
-  readonly #isInWindow: InWindow;
-  readonly #keepsFailures: boolean;
-  readonly #precompute: Precompute | undefined;
-  readonly #metadataReader: MetadataReader | undefined;
   #firstState: StreamState | undefined;
   readonly #streams = new WeakMap<StreamId, StreamExtractor>();
 
@@ -117,47 +116,26 @@ export class Extractor {
     const hints = options.usedFields
       ? logHints(stages, options.usedFields)
       : sampleHints(aggregation);
-    if (unwrap !== undefined) this.#valueSource = new UnwrapValue(unwrap, names);
-    else this.#valueSource = isBytes ? "bytes" : "one";
+    if (unwrap !== undefined) this.valueSource = new UnwrapValue(unwrap, names);
+    else this.valueSource = isBytes ? "bytes" : "one";
     this.#projection = createProjection(options.output ?? sampleGrouping(aggregation), names);
-    this.#digester = createDigester(options.output, names);
-    this.#runner = new StageRunner(names, stages, hints, options);
-    this.#metadataReader = options.metadataNames && new MetadataReader(options.metadataNames);
-    this.#isInWindow = options.isInWindow ?? (() => true);
-    this.#keepsFailures = options.keepsFailures ?? false;
-    this.#precompute = options.precompute;
+    this.digester = createDigester(options.output, names);
+    this.runner = new StageRunner(names, stages, hints, options);
+    this.metadataReader = options.metadataNames && new MetadataReader(options.metadataNames);
+    this.options = options;
   }
 
   forStream(stream: StreamId): StreamExtractor {
     let extractor = this.#streams.get(stream);
     if (extractor === undefined) {
-      const state = new StreamState(this.#runner, stream, this.#projection);
+      const state = new StreamState(this.runner, stream, this.#projection);
       this.#firstState ??= state;
-      extractor = new StreamExtractor(this.#runner, state, {
-        groupState: this.#projection.kind === "by" ? this.#firstState : state,
-        valueSource: this.#valueSource,
-        digester: this.#digester,
-        metadataReader: this.#metadataReader,
-        isInWindow: this.#isInWindow,
-        keepsFailures: this.#keepsFailures,
-        precompute: (block, rows) => this.#precompute?.(stream, block, rows),
-      });
+      const groupState = this.#projection.kind === "by" ? this.#firstState : state;
+      extractor = new StreamExtractor(this, stream, state, groupState);
       this.#streams.set(stream, extractor);
     }
     return extractor;
   }
-}
-
-interface ExtractorDeps {
-  /** Caches the label sets of rows without an error. A tiny stream would not repay its own cache. */
-  readonly groupState: StreamState;
-  readonly valueSource: ValueSource;
-  readonly digester: SeriesDigester | undefined;
-  /** A reader of only the metadata names that the query needs, if those are known. */
-  readonly metadataReader: MetadataReader | undefined;
-  readonly isInWindow: InWindow;
-  readonly keepsFailures: boolean;
-  readonly precompute: (block: Block, rows: Uint32Array) => KnownSamples | undefined;
 }
 
 /**
@@ -165,54 +143,33 @@ interface ExtractorDeps {
  * precomputed.
  */
 export class StreamExtractor {
-  readonly #runner: StageRunner;
+  readonly #query: Extractor;
+  readonly #stream: StreamId;
   readonly #state: StreamState;
+  /** Caches the label sets of rows without an error. A tiny stream would not repay its own cache. */
   readonly #groupState: StreamState;
-  readonly #digester: SeriesDigester | undefined;
-  readonly #metadataReader: MetadataReader | undefined;
-  readonly #valueSource: ValueSource;
-  readonly #isInWindow: InWindow;
-  readonly #keepsFailures: boolean;
-  readonly #precompute: ExtractorDeps["precompute"];
 
-  constructor(
-    runner: StageRunner,
-    state: StreamState,
-    {
-      groupState,
-      valueSource,
-      digester,
-      metadataReader,
-      isInWindow,
-      keepsFailures,
-      precompute,
-    }: ExtractorDeps,
-  ) {
-    this.#runner = runner;
+  constructor(query: Extractor, stream: StreamId, state: StreamState, groupState: StreamState) {
+    this.#query = query;
+    this.#stream = stream;
     this.#state = state;
     this.#groupState = groupState;
-    this.#digester = digester;
-    this.#metadataReader = metadataReader;
-    this.#valueSource = valueSource;
-    this.#isInWindow = isInWindow;
-    this.#keepsFailures = keepsFailures;
-    this.#precompute = precompute;
   }
 
   /** The approximate number of operations per row. */
   get steps(): number {
-    return this.#runner.steps;
+    return this.#query.runner.steps;
   }
 
   /** Throws PipelineError if a row inside a query window has a pipeline error. */
   run(block: Block, rows: RowRange): Samples {
-    this.#runner.trim();
+    this.#query.runner.trim();
     this.#state.refresh();
     this.#groupState.refresh();
-    const selection = this.#runner.select(block, rows);
+    const selection = this.#query.runner.select(block, rows);
     if (selection.count === 0) return NO_SAMPLES;
-    const value = this.#valueSource;
-    const known = this.#precompute(block, selection.view());
+    const value = this.#query.valueSource;
+    const known = this.#query.options.precompute?.(this.#stream, block, selection.view());
     const only = known?.outcomes.length === 1 ? known.outcomes[0] : undefined;
     // A source that is not a string is an `unwrap`.
     if (typeof only !== "object" || typeof value !== "string" || only.digest)
@@ -231,7 +188,7 @@ export class StreamExtractor {
     const rows = new Uint32Array(selection.count);
     const values = new Float64Array(selection.count);
     const labels: LabelSet[] = [];
-    const digests: Digest[] | undefined = this.#digester && [];
+    const digests: Digest[] | undefined = this.#query.digester && [];
     for (let step = 0; step < selection.count; step++) {
       const index = selection.row(step);
       const outcome = known === undefined ? "" : known.outcomes[known.tuples[step]!];
@@ -240,7 +197,7 @@ export class StreamExtractor {
       if (typeof outcome === "string") {
         this.#addRow(block, index, labels, values);
         if (digests !== undefined && digests.length < labels.length)
-          digests.push(this.#digester!.digest(this.#runner.row.labels));
+          digests.push(this.#query.digester!.digest(this.#query.runner.row.labels));
         continue;
       }
       const { source } = outcome;
@@ -261,19 +218,20 @@ export class StreamExtractor {
 
   /** Runs the stages on a row, and appends its sample if it has one. */
   #addRow(block: Block, index: number, labels: LabelSet[], values: Float64Array): void {
-    const { row } = this.#runner;
-    if (!this.#runner.process(block, index, this.#state.base, this.#metadataReader)) return;
-    const number = sampleValue(row, this.#valueSource);
+    const { runner, valueSource, metadataReader, options } = this.#query;
+    const { row } = runner;
+    if (!runner.process(block, index, this.#state.base, metadataReader)) return;
+    const number = sampleValue(row, valueSource);
     if (number === undefined) return;
     const state = this.#state;
-    if (row.labels.error !== "" && this.#metadataReader !== undefined) {
+    if (row.labels.error !== "" && metadataReader !== undefined) {
       // A row with an error keeps all its labels, so process it again with the unused ones.
-      this.#runner.process(block, index, state.base);
+      runner.process(block, index, state.base);
       // The value is already known. This call restores any error that `unwrap` sets on the row.
-      sampleValue(row, this.#valueSource);
+      sampleValue(row, valueSource);
     }
-    if (hasFailed(row) && !this.#keepsFailures) {
-      if (!this.#isInWindow(block, index)) return;
+    if (hasFailed(row) && !options.keepsFailures) {
+      if (options.isInWindow?.(block, index) === false) return;
       throw new PipelineError(row.labels.error, state.sets.resolve(row.labels).key);
     }
     values[labels.length] = number;
