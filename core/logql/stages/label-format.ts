@@ -10,12 +10,10 @@ import type { LabelBuilder } from "./label-builder.ts";
 import type { NameTable } from "./name-table.ts";
 import type { Row, RowStage } from "./row.ts";
 import {
-  compileLabelTemplate,
   createLiveData,
   createSnapshotData,
-  type LabelTemplate,
+  LabelTemplate,
   type StageTemplateOptions,
-  TEMPLATE_ERROR,
 } from "./template.ts";
 
 type Step =
@@ -37,7 +35,7 @@ export class LabelFormatStage implements RowStage {
       return {
         kind: "template",
         id,
-        template: compileLabelTemplate("label", format.template, { ...options, prefix }),
+        template: new LabelTemplate("label", format.template, prefix, options),
       };
     });
     this.#templateCount = formats.filter(({ kind }) => kind === "template").length;
@@ -57,12 +55,8 @@ export class LabelFormatStage implements RowStage {
         continue;
       }
       data ??= this.#getTemplateData(labels);
-      const result = step.template.execute(data, row);
-      if (result.error === undefined) labels.set(step.id, result.text);
-      else {
-        labels.error = TEMPLATE_ERROR;
-        labels.details = result.error;
-      }
+      const text = step.template.execute(data, row);
+      if (text !== undefined) labels.set(step.id, text);
     }
     return true;
   }

@@ -4,13 +4,7 @@
  */
 import type { TemplateData } from "../../lib/template/values.ts";
 import type { Row, RowStage } from "./row.ts";
-import {
-  compileLabelTemplate,
-  createLiveData,
-  type LabelTemplate,
-  type StageTemplateOptions,
-  TEMPLATE_ERROR,
-} from "./template.ts";
+import { createLiveData, LabelTemplate, type StageTemplateOptions } from "./template.ts";
 
 export class LineFormatStage implements RowStage {
   readonly labelsOnly = false;
@@ -18,21 +12,14 @@ export class LineFormatStage implements RowStage {
   #data: TemplateData | undefined;
 
   constructor(template: string, options: StageTemplateOptions) {
-    this.#template = compileLabelTemplate("line", template, {
-      ...options,
-      prefix: "invalid line template: ",
-    });
+    this.#template = new LabelTemplate("line", template, "invalid line template: ", options);
   }
 
   run(row: Row): boolean {
     // All rows share one label builder, so its view is reusable.
     this.#data ??= createLiveData(row.labels);
-    const result = this.#template.execute(this.#data, row);
-    if (result.error === undefined) row.setLine(result.text);
-    else {
-      row.labels.error = TEMPLATE_ERROR;
-      row.labels.details = result.error;
-    }
+    const text = this.#template.execute(this.#data, row);
+    if (text !== undefined) row.setLine(text);
     return true;
   }
 }

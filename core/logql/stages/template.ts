@@ -18,54 +18,41 @@ import type { LabelBuilder } from "./label-builder.ts";
 import type { Row } from "./row.ts";
 import type { GrowthLimiter } from "./template-growth.ts";
 
-export const TEMPLATE_ERROR = "TemplateFormatErr";
-
-/** A template's output or error. */
-export type TemplateResult =
-  | { readonly text: string; readonly error: undefined }
-  | { readonly text: undefined; readonly error: string };
+const TEMPLATE_ERROR = "TemplateFormatErr";
 
 export interface StageTemplateOptions extends TemplateOptions {
   /** Shared by the templates of a query. */
   readonly growth: GrowthLimiter;
 }
 
-/**
- * A compiled template of either stage. It returns execution errors as values, but throws
- * LimitExceeded.
- */
+/** A compiled template of either stage. */
 export class LabelTemplate {
   readonly #template: Template;
   readonly #growth: GrowthLimiter;
 
-  constructor(template: Template, growth: GrowthLimiter) {
-    this.#template = template;
-    this.#growth = growth;
+  /** `name` appears in the template engine's messages, and `prefix` precedes a compile error. */
+  constructor(name: "line" | "label", text: string, prefix: string, options: StageTemplateOptions) {
+    try {
+      this.#template = compileTemplate(name, text, options);
+    } catch (error) {
+      if (!(error instanceof BadRequest)) throw error;
+      throw new BadRequest(prefix + error.message, { cause: error });
+    }
+    this.#growth = options.growth;
   }
 
-  execute(data: TemplateData, row: Row): TemplateResult {
+  /** If the template fails, sets the row's error and returns undefined. Throws LimitExceeded. */
+  execute(data: TemplateData, row: Row): string | undefined {
     try {
       const text = this.#template.execute(data, row);
       this.#growth.recordOutput(text, row.storedSize);
-      return { text, error: undefined };
+      return text;
     } catch (error) {
       if (!(error instanceof TemplateError)) throw error;
-      return { text: undefined, error: error.message };
+      row.labels.error = TEMPLATE_ERROR;
+      row.labels.details = error.message;
+      return undefined;
     }
-  }
-}
-
-/** `name` appears in the template engine's messages, and `prefix` precedes a compile error. */
-export function compileLabelTemplate(
-  name: "line" | "label",
-  text: string,
-  options: StageTemplateOptions & { readonly prefix: string },
-): LabelTemplate {
-  try {
-    return new LabelTemplate(compileTemplate(name, text, options), options.growth);
-  } catch (error) {
-    if (!(error instanceof BadRequest)) throw error;
-    throw new BadRequest(options.prefix + error.message, { cause: error });
   }
 }
 
