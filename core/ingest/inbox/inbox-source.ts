@@ -14,7 +14,7 @@ import type { PushStream } from "../../model/push.ts";
 import { addWarning } from "../../model/stats.ts";
 import { msToNs } from "../../model/time.ts";
 import { withAffectedRange } from "../../model/warnings.ts";
-import type { LogSource, Select } from "../../ports/log-source.ts";
+import { type LogSource, type Select, wrapSource } from "../../ports/log-source.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { NOOP_METER } from "../../ports/meter.ts";
 import type { ObjectInfo, ObjectStore } from "../../ports/object-store.ts";
@@ -47,13 +47,7 @@ interface StreamBounds {
 
 export function createInboxSource(deps: InboxSourceDeps): LogSource {
   const reader = new InboxReader(deps);
-  return {
-    streams: async (select, hints) => (await reader.load(select)).streams(select, hints),
-    labelNames: async (select) => (await reader.load(select)).labelNames(select),
-    labelValues: async (select, name) => (await reader.load(select)).labelValues(select, name),
-    series: async (select) => (await reader.load(select)).series(select),
-    volume: async (select) => (await reader.load(select)).volume(select),
-  };
+  return wrapSource(async (read, select) => await read(await reader.load(select)));
 }
 
 class InboxReader {

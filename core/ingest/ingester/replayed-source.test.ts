@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import type { LogSource } from "../../ports/log-source.ts";
 import { settle } from "../../sim/clock.ts";
-import { ReplayedSource } from "./replayed-source.ts";
+import { afterReplay } from "./replayed-source.ts";
 
 const SELECT = { tenant: SINGLE_TENANT, matchers: [], from: 0n, through: 1n };
 
@@ -12,7 +12,7 @@ test("a query waits for the replay unless it is cancelled", async () => {
   let resolve!: () => void;
   const replayed = new Promise<void>((done) => (resolve = done));
   const inner = { labelNames: async () => ["app"] } as Partial<LogSource> as LogSource;
-  const source = new ReplayedSource(inner, replayed);
+  const source = afterReplay(inner, replayed);
   const patient = new AbortController();
   const impatient = new AbortController();
   const results: string[] = [];

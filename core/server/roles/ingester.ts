@@ -13,7 +13,7 @@ import type { IngesterPhase } from "../../ingest/ingester/lifecycle.ts";
 import { IngesterLifecycle } from "../../ingest/ingester/lifecycle.ts";
 import { Ownership } from "../../ingest/ingester/ownership.ts";
 import { createReadinessCheck } from "../../ingest/ingester/readiness.ts";
-import { ReplayedSource } from "../../ingest/ingester/replayed-source.ts";
+import { afterReplay } from "../../ingest/ingester/replayed-source.ts";
 import { SharedFlush, serveSharedFlush } from "../../ingest/ingester/shared-flush.ts";
 import { IngesterSource } from "../../ingest/ingester/source.ts";
 import { StoreBinding } from "../../ingest/ingester/store-binding.ts";
@@ -142,7 +142,7 @@ export class IngesterRole {
       holder: this.ingester.memory.holder,
     });
     this.lifecycle = new IngesterLifecycle(this.ingester, this.#uploaded, disk, this.#identity);
-    this.source = new ReplayedSource(new IngesterSource(this.ingester), this.lifecycle.replayed);
+    this.source = afterReplay(new IngesterSource(this.ingester), this.lifecycle.replayed);
     // Loki delays readiness so that the ring can propagate. A standalone process waits only if
     // configured to.
     const delaysReadiness =

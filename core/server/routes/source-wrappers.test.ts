@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { createTestWithFastPaths } from "../../../fixtures/fast-paths.ts";
 import { Ingester } from "../../ingest/ingester/ingester.ts";
-import { ReplayedSource } from "../../ingest/ingester/replayed-source.ts";
+import { afterReplay } from "../../ingest/ingester/replayed-source.ts";
 import { IngesterSource } from "../../ingest/ingester/source.ts";
 import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
 import { createLabels, labelValue } from "../../lib/labels/labels.ts";
@@ -173,7 +173,7 @@ const WRAPPERS: Record<string, Wrapper> = {
     wrap: (source) => withBlindSpotNotes(source, { flushedAfterMs: 1000, notes: [] }, clock),
   },
   metering: { wrap: (source) => meteredSource(source, { meter, clock }) },
-  "the wait for the replay": { wrap: (source) => new ReplayedSource(source, Promise.resolve()) },
+  "the wait for the replay": { wrap: (source) => afterReplay(source, Promise.resolve()) },
   "the store of a cluster": {
     wrap: (index) =>
       createClusterSource(new TestIngesters(3).source, {
