@@ -12,9 +12,10 @@ import type { IngesterSettings } from "./settings.ts";
 
 /**
  * Between the release of a chunk and its stored segment, queries must scan its text, which slows the
- * builder further. The wait must be shorter than the time for which processed deletes stay filters.
+ * builder further. Streams that began together are due together, and their segments take minutes. The
+ * wait must be shorter than the hour for which processed deletes stay filters.
  */
-const MAX_SEGMENT_WAIT_MS = 60_000;
+const MAX_SEGMENT_WAIT_MS = 30 * 60_000;
 
 export interface RetainedChunksDeps {
   readonly lines: RecentLines<Stream>;

@@ -74,8 +74,10 @@ test("a flushed chunk is released once its segment is written, or has failed", a
   }
 });
 
-test("it waits for a minute at most", async () => {
+test("it waits behind a long queue of builds, but for half an hour at most", async () => {
   const { clock, countChunksAfterSweep } = await flushWithStalledBuild();
+  await clock.advance(29 * 60_000);
+  assert.equal(await countChunksAfterSweep(), 1);
   await clock.advance(30_000);
   assert.equal(await countChunksAfterSweep(), 0);
 });
