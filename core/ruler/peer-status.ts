@@ -6,10 +6,10 @@
 
 import { callUnary } from "../cluster/rpc/call.ts";
 import { asTenant } from "../cluster/rpc/call-metadata.ts";
-import type { MessageInit, MessageOf } from "../cluster/rpc/message.ts";
 import { RULER } from "../cluster/rpc/methods.ts";
 import type { PeerPool } from "../cluster/rpc/peer-pool.ts";
 import type { RULES_REQUEST, RULES_RESPONSE } from "../cluster/rpc/ruler.ts";
+import type { MessageInit, MessageOf } from "../lib/bytes/proto-message.ts";
 import type { Tenant } from "../model/tenant.ts";
 import { msToNs, nsToMs } from "../model/time.ts";
 import { publicErrorMessage } from "./error-message.ts";

@@ -3,11 +3,12 @@
  * read a key, and Txn for compare-and-swap. In the message tables, each field is `[protobuf field
  * number, type]`.
  */
+
+import { message, repeated } from "../../lib/bytes/proto-message.ts";
+import { bool, bytes, int64, string, uint } from "../../lib/bytes/proto-scalars.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { KeyValueStore } from "../../ports/key-value.ts";
 import type { RpcPeer } from "../../ports/rpc.ts";
-import { message, repeated } from "../rpc/message.ts";
-import { bool, bytes, int64, string, uint } from "../rpc/scalars.ts";
 
 export interface EtcdOptions {
   /** Members of one etcd cluster. */

@@ -8,6 +8,8 @@
 
 import { crc32 } from "node:zlib";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
+import { message } from "../../lib/bytes/proto-message.ts";
+import { bytes, string } from "../../lib/bytes/proto-scalars.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { type Logger, NOOP_LOGGER } from "../../ports/logger.ts";
@@ -15,8 +17,6 @@ import type { RingMembers, RingStore } from "../../ports/ring.ts";
 import type { Broadcast } from "../memberlist/broadcasts.ts";
 import { encodeMessage } from "../memberlist/messages.ts";
 import type { GossipApplication } from "../memberlist/state.ts";
-import { message } from "../rpc/message.ts";
-import { bytes, string } from "../rpc/scalars.ts";
 import { decodeRing, encodeRing, toInstanceDesc, toMembers } from "./codec.ts";
 import type { InstanceDesc, RingDesc } from "./desc.ts";
 import { Listeners } from "./listeners.ts";

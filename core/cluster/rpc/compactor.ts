@@ -2,8 +2,8 @@
  * The compactor's protobuf messages. They carry pending delete requests, and the cache generation,
  * a value that changes to invalidate cached query results. Each field is `[field number, type]`.
  */
-import { message, repeated } from "./message.ts";
-import { bool, int, nanoseconds, string } from "./scalars.ts";
+import { message, repeated } from "../../lib/bytes/proto-message.ts";
+import { bool, int, nanoseconds, string } from "../../lib/bytes/proto-scalars.ts";
 
 export const DELETE_REQUESTS_REQUEST = message({
   forQuerytimeFiltering: [1, bool],

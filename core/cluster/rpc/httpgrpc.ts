@@ -2,8 +2,8 @@
  * HTTP requests and responses as protobuf. They carry queries between frontends and queriers, and
  * errors in status details.
  */
-import { message, repeated } from "./message.ts";
-import { bytes, int, string } from "./scalars.ts";
+import { message, repeated } from "../../lib/bytes/proto-message.ts";
+import { bytes, int, string } from "../../lib/bytes/proto-scalars.ts";
 
 const HEADER = message({ key: [1, string], values: [2, repeated(string)] });
 

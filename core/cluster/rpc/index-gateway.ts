@@ -3,9 +3,10 @@
  * `from` and `through` are a time range in Unix milliseconds. Messages shared with ingesters are in
  * logproto.ts.
  */
+
+import { message, repeated } from "../../lib/bytes/proto-message.ts";
+import { int, string, uint64 } from "../../lib/bytes/proto-scalars.ts";
 import { CHUNK_REF_GROUP, INDEX_STATS_RESPONSE, LABEL_PAIR } from "./logproto.ts";
-import { message, repeated } from "./message.ts";
-import { int, string, uint64 } from "./scalars.ts";
 import { RESULT_STATS } from "./stats.ts";
 
 export const INDEX_SERIES_REQUEST = message({

@@ -4,9 +4,19 @@
  * milliseconds. Older peers omit the fields that Loki 3.x added.
  */
 
-import { mapOf, message, repeated } from "./message.ts";
+import { mapOf, message, repeated } from "../../lib/bytes/proto-message.ts";
+import {
+  bool,
+  bytes,
+  double,
+  int,
+  int64,
+  nanoseconds,
+  string,
+  uint,
+  uint64,
+} from "../../lib/bytes/proto-scalars.ts";
 import { REPLICA_STATUS } from "./replica.ts";
-import { bool, bytes, double, int, int64, nanoseconds, string, uint, uint64 } from "./scalars.ts";
 import { INDEX_QUERY_STATS, INGESTER_STATS } from "./stats.ts";
 
 export const LABEL_PAIR = message({ name: [1, string], value: [2, string] });

@@ -1,5 +1,7 @@
 /** The gRPC methods between Loki's roles, with their paths and message types. */
 
+import { type MessageCodec, message } from "../../lib/bytes/proto-message.ts";
+import { string, uint } from "../../lib/bytes/proto-scalars.ts";
 import {
   CACHE_GEN_NUMBERS_RESPONSE,
   DELETE_REQUESTS_REQUEST,
@@ -9,7 +11,6 @@ import {
 import { HTTP_REQUEST, HTTP_RESPONSE } from "./httpgrpc.ts";
 import * as index from "./index-gateway.ts";
 import * as logs from "./logproto.ts";
-import { type MessageCodec, message } from "./message.ts";
 import { PATTERNS, PATTERNS_REQUEST, STREAM_PATTERNS } from "./query-range.ts";
 import {
   JOIN_REQUEST,
@@ -23,7 +24,6 @@ import {
   STORED_CHUNKS_RESPONSE,
 } from "./replica.ts";
 import { RULES_REQUEST, RULES_RESPONSE } from "./ruler.ts";
-import { string, uint } from "./scalars.ts";
 import * as queue from "./scheduler.ts";
 import { SHARE_REQUEST, SHARE_RESPONSE } from "./share.ts";
 import { SNAPSHOT_REQUEST, SNAPSHOT_RESPONSE } from "./snapshot.ts";

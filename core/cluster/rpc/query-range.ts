@@ -2,6 +2,17 @@
  * The messages that Loki 3.x sends between frontend and querier in place of HTTP when
  * `frontend.encoding` is protobuf. Each field is `[field number, type]`.
  */
+
+import { mapOf, message, repeated } from "../../lib/bytes/proto-message.ts";
+import {
+  bool,
+  bytes,
+  double,
+  int,
+  nanoseconds,
+  string,
+  uint,
+} from "../../lib/bytes/proto-scalars.ts";
 import { SHARDS_REQUEST, SHARDS_RESPONSE } from "./index-gateway.ts";
 import {
   CACHING_OPTIONS,
@@ -16,8 +27,6 @@ import {
   VOLUME_REQUEST,
   VOLUME_RESPONSE,
 } from "./logproto.ts";
-import { mapOf, message, repeated } from "./message.ts";
-import { bool, bytes, double, int, nanoseconds, string, uint } from "./scalars.ts";
 import { RESULT_STATS } from "./stats.ts";
 
 const HEADER_LIST = repeated(message({ name: [1, string], values: [2, repeated(string)] }));

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { RECORDED_VERSIONS, recordedCalls } from "../../../fixtures/grpc/calls.ts";
-import type { MessageCodec } from "./message.ts";
+import type { MessageCodec } from "../../lib/bytes/proto-message.ts";
 import * as services from "./methods.ts";
 
 interface Messages {

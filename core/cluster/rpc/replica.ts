@@ -1,6 +1,6 @@
 /** The messages through which lokits ingesters keep reads complete and share their flushes. */
-import { type MessageOf, message, repeated } from "./message.ts";
-import { bool, int, int64, string, uint, uint64 } from "./scalars.ts";
+import { type MessageOf, message, repeated } from "../../lib/bytes/proto-message.ts";
+import { bool, int, int64, string, uint, uint64 } from "../../lib/bytes/proto-scalars.ts";
 
 const MEMBER = message({ id: [1, string], address: [2, string], zone: [3, string] });
 const INDEX_PERIOD = message({ fromMs: [1, int], prefix: [2, string] });

@@ -1,6 +1,14 @@
 /** The messages in which rulers exchange the status of their groups. */
-import { message, repeated } from "./message.ts";
-import { bool, bytes, double, int, nanoseconds, string, uint } from "./scalars.ts";
+import { message, repeated } from "../../lib/bytes/proto-message.ts";
+import {
+  bool,
+  bytes,
+  double,
+  int,
+  nanoseconds,
+  string,
+  uint,
+} from "../../lib/bytes/proto-scalars.ts";
 
 const LABELS = repeated(message({ name: [1, bytes], value: [2, bytes] }));
 

@@ -2,10 +2,11 @@
  * The protobuf messages that carry queries from frontends to queriers and their results back,
  * through a scheduler or directly. Each field is `[field number, type]`.
  */
+
+import { message, repeated } from "../../lib/bytes/proto-message.ts";
+import { bool, string, uint, uint64 } from "../../lib/bytes/proto-scalars.ts";
 import { HTTP_REQUEST, HTTP_RESPONSE } from "./httpgrpc.ts";
-import { message, repeated } from "./message.ts";
 import { TYPED_REQUEST, TYPED_RESPONSE } from "./query-range.ts";
-import { bool, string, uint, uint64 } from "./scalars.ts";
 import { QUERIER_STATS } from "./stats.ts";
 
 export const FRONTEND_TO_SCHEDULER_TYPE = { init: 0, enqueue: 1, cancel: 2 } as const;

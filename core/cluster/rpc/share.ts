@@ -2,8 +2,8 @@
  * The messages with which a querier has another aggregate a share of a query's stored chunks. Both
  * directions are split into messages of bounded size. Loki has no such call.
  */
-import { message } from "./message.ts";
-import { bytes, string } from "./scalars.ts";
+import { message } from "../../lib/bytes/proto-message.ts";
+import { bytes, string } from "../../lib/bytes/proto-scalars.ts";
 
 export const SHARE_REQUEST = message({
   /** The version of the query plan format, and the encoded plan. Only the first message has them. */

@@ -18,15 +18,21 @@
  * Requests and responses may be split into several messages, ending with `isLast`. An empty
  * response is a keepalive. A query may list 100,000 streams, so lists are packed into columns.
  */
+
+import {
+  type MessageInit,
+  type MessageOf,
+  message,
+  repeated,
+} from "../../lib/bytes/proto-message.ts";
+import { bool, bytes, int64, string, uint } from "../../lib/bytes/proto-scalars.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { CopySummaries, type Digest, SUMMARY_BYTES } from "../../model/digests.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { joinRecords } from "../../model/records.ts";
 import type { StreamWindow } from "../../ports/log-source.ts";
 import { STREAM_PASS } from "./logproto.ts";
-import { type MessageInit, type MessageOf, message, repeated } from "./message.ts";
 import { REPLICA_STATUS } from "./replica.ts";
-import { bool, bytes, int64, string, uint } from "./scalars.ts";
 
 /**
  * The size at which data is split into several messages. It is well below gRPC's message size

@@ -3,8 +3,8 @@
  * their responses. Each field is `[field number, type]`. Integer times are nanoseconds, and doubles
  * are seconds.
  */
-import { message } from "./message.ts";
-import { bool, double, int, nanoseconds } from "./scalars.ts";
+import { message } from "../../lib/bytes/proto-message.ts";
+import { bool, double, int, nanoseconds } from "../../lib/bytes/proto-scalars.ts";
 
 const CHUNK = message({
   headChunkBytes: [4, int],

@@ -9,10 +9,10 @@
 
 import { callUnary, handleUnary } from "../../cluster/rpc/call.ts";
 import { asTenant } from "../../cluster/rpc/call-metadata.ts";
-import type { MessageInit, MessageOf } from "../../cluster/rpc/message.ts";
 import { REPLICA } from "../../cluster/rpc/methods.ts";
 import type { Network } from "../../cluster/rpc/quorum.ts";
 import type { STORED_CHUNKS_REQUEST, STORED_CHUNKS_RESPONSE } from "../../cluster/rpc/replica.ts";
+import type { MessageInit, MessageOf } from "../../lib/bytes/proto-message.ts";
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import type { Pacer } from "../../lib/concurrency/pacer.ts";

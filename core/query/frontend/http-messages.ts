@@ -2,7 +2,7 @@
  * Converts HTTP requests and responses to and from the gRPC messages that carry them to queriers.
  */
 import type { HTTP_REQUEST, HTTP_RESPONSE } from "../../cluster/rpc/httpgrpc.ts";
-import type { MessageInit, MessageOf } from "../../cluster/rpc/message.ts";
+import type { MessageInit, MessageOf } from "../../lib/bytes/proto-message.ts";
 
 export type HttpRequestMessage = MessageOf<typeof HTTP_REQUEST>;
 export type HttpRequestInit = MessageInit<typeof HTTP_REQUEST>;

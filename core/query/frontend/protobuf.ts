@@ -4,9 +4,9 @@
  */
 
 import { DIRECTIONS } from "../../cluster/rpc/logproto.ts";
-import type { MessageInit, MessageOf } from "../../cluster/rpc/message.ts";
 import type { TYPED_REQUEST, TYPED_RESPONSE } from "../../cluster/rpc/query-range.ts";
 import { fromBase64 } from "../../lib/bytes/binary-text.ts";
+import type { MessageInit, MessageOf } from "../../lib/bytes/proto-message.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";

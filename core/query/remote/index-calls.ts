@@ -6,9 +6,9 @@
 import { callUnary } from "../../cluster/rpc/call.ts";
 import { getCallTenant } from "../../cluster/rpc/call-metadata.ts";
 import type { VOLUME_REQUEST } from "../../cluster/rpc/logproto.ts";
-import type { MessageOf } from "../../cluster/rpc/message.ts";
 import type { QUERIER } from "../../cluster/rpc/methods.ts";
 import type { PeerCall } from "../../cluster/rpc/quorum.ts";
+import type { MessageOf } from "../../lib/bytes/proto-message.ts";
 import { printMatchers } from "../../lib/labels/matcher.ts";
 import { parseSelector } from "../../logql/syntax/parse.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";

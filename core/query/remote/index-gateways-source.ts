@@ -5,10 +5,10 @@
 
 import { asTenant, LISTING_GENERATION_KEY } from "../../cluster/rpc/call-metadata.ts";
 import type { CHUNK_REFS_REQUEST } from "../../cluster/rpc/logproto.ts";
-import type { MessageInit } from "../../cluster/rpc/message.ts";
 import { INDEX_GATEWAY } from "../../cluster/rpc/methods.ts";
 import type { Network, PeerCall } from "../../cluster/rpc/quorum.ts";
 import { Quorum, unaryCall } from "../../cluster/rpc/quorum.ts";
+import type { MessageInit } from "../../lib/bytes/proto-message.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import type { StreamId } from "../../model/block.ts";
 import { BadRequest, TooManyStreams, Unavailable } from "../../model/errors.ts";

@@ -2,7 +2,6 @@
 
 import { callBidiStream, handleBidiStream } from "../../cluster/rpc/call.ts";
 import { asTenant, getCallTenant } from "../../cluster/rpc/call-metadata.ts";
-import type { MessageInit } from "../../cluster/rpc/message.ts";
 import { SHARE } from "../../cluster/rpc/methods.ts";
 import type { Network } from "../../cluster/rpc/quorum.ts";
 import type { SHARE_REQUEST } from "../../cluster/rpc/share.ts";
@@ -12,6 +11,7 @@ import {
   MESSAGE_BYTES,
   type SizedStreamWindow,
 } from "../../cluster/rpc/snapshot.ts";
+import type { MessageInit } from "../../lib/bytes/proto-message.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { backoffMs } from "../../lib/concurrency/backoff.ts";
 import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";

@@ -11,10 +11,10 @@ import {
   recordedCorpus,
 } from "../../../fixtures/grpc/calls.ts";
 import { testServices } from "../../../fixtures/http/fakes.ts";
-import type { MessageOf } from "../../cluster/rpc/message.ts";
 import { FRONTEND, SCHEDULER } from "../../cluster/rpc/methods.ts";
 import { TYPED_RESPONSE } from "../../cluster/rpc/query-range.ts";
 import { IngesterSource } from "../../ingest/ingester/source.ts";
+import type { MessageOf } from "../../lib/bytes/proto-message.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { checkTenant, SINGLE_TENANT } from "../../model/tenant.ts";

@@ -5,7 +5,6 @@
  */
 
 import { callBidiStream } from "../../cluster/rpc/call.ts";
-import type { MessageInit } from "../../cluster/rpc/message.ts";
 import { SNAPSHOT } from "../../cluster/rpc/methods.ts";
 import type { ReplicaStatus } from "../../cluster/rpc/replica.ts";
 import type {
@@ -21,6 +20,7 @@ import {
   KEEPALIVE_INTERVAL_MS,
 } from "../../cluster/rpc/snapshot.ts";
 import { decodeColumns } from "../../ingest/codec/push-columns.ts";
+import type { MessageInit } from "../../lib/bytes/proto-message.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { AsyncQueue } from "../../lib/concurrency/async-queue.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";

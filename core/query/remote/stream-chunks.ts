@@ -5,8 +5,8 @@
  */
 
 import type { STREAM_CHUNKS } from "../../cluster/rpc/logproto.ts";
-import type { MessageOf } from "../../cluster/rpc/message.ts";
 import { toDataView } from "../../lib/bytes/copy.ts";
+import type { MessageOf } from "../../lib/bytes/proto-message.ts";
 import { encodeLabelTable, LabelTable } from "../../lib/labels/label-table.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
 import type { StreamId } from "../../model/block.ts";

@@ -1,9 +1,9 @@
 /** The queue of a frontend without a scheduler: queriers connect to the frontend itself. */
 
 import { handleBidiStream } from "../../cluster/rpc/call.ts";
-import type { MessageOf } from "../../cluster/rpc/message.ts";
 import { FRONTEND } from "../../cluster/rpc/methods.ts";
 import { FRONTEND_TO_QUERIER_TYPE, type QUERIER_TO_FRONTEND } from "../../cluster/rpc/scheduler.ts";
+import type { MessageOf } from "../../lib/bytes/proto-message.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
 import type { HttpRequestInit } from "../frontend/http-messages.ts";

@@ -5,7 +5,6 @@
 
 import { callBidiStream, callUnary } from "../../cluster/rpc/call.ts";
 import { asTenant } from "../../cluster/rpc/call-metadata.ts";
-import type { MessageInit } from "../../cluster/rpc/message.ts";
 import { FRONTEND, SCHEDULER } from "../../cluster/rpc/methods.ts";
 import type { PeerPool } from "../../cluster/rpc/peer-pool.ts";
 import {
@@ -13,6 +12,7 @@ import {
   type QUERIER_TO_FRONTEND,
   type QUERY_RESULT,
 } from "../../cluster/rpc/scheduler.ts";
+import type { MessageInit } from "../../lib/bytes/proto-message.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { AsyncQueue } from "../../lib/concurrency/async-queue.ts";
 import { unlessAborted } from "../../lib/concurrency/unless-aborted.ts";

@@ -4,7 +4,6 @@
  */
 
 import { callBidiStream, handleUnary } from "../../cluster/rpc/call.ts";
-import type { MessageInit, MessageOf } from "../../cluster/rpc/message.ts";
 import { FRONTEND, SCHEDULER } from "../../cluster/rpc/methods.ts";
 import type { PeerPool } from "../../cluster/rpc/peer-pool.ts";
 import {
@@ -13,6 +12,7 @@ import {
   SCHEDULER_STATUS,
   type SCHEDULER_TO_FRONTEND,
 } from "../../cluster/rpc/scheduler.ts";
+import type { MessageInit, MessageOf } from "../../lib/bytes/proto-message.ts";
 import { AsyncQueue } from "../../lib/concurrency/async-queue.ts";
 import { unlessAborted } from "../../lib/concurrency/unless-aborted.ts";
 import { Unavailable } from "../../model/errors.ts";

@@ -7,7 +7,6 @@
 
 import { callUnary, handleBidiStream } from "../../cluster/rpc/call.ts";
 import { asTenant } from "../../cluster/rpc/call-metadata.ts";
-import type { MessageInit, MessageOf } from "../../cluster/rpc/message.ts";
 import { FRONTEND, SCHEDULER } from "../../cluster/rpc/methods.ts";
 import type { PeerPool } from "../../cluster/rpc/peer-pool.ts";
 import {
@@ -16,6 +15,7 @@ import {
   SCHEDULER_STATUS,
   type SCHEDULER_TO_QUERIER,
 } from "../../cluster/rpc/scheduler.ts";
+import type { MessageInit, MessageOf } from "../../lib/bytes/proto-message.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { printGoDuration } from "../../lib/go/duration.ts";
 import type { Clock } from "../../ports/clock.ts";

@@ -2,8 +2,8 @@
  * Converts rule groups to and from Loki's protobuf, which is used in the bucket and between rulers.
  */
 
-import type { MessageInit, MessageOf } from "../../cluster/rpc/message.ts";
 import type { RULE, RULE_GROUP } from "../../cluster/rpc/ruler.ts";
+import type { MessageInit, MessageOf } from "../../lib/bytes/proto-message.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { byName } from "../../lib/labels/labels.ts";
 import type { Label, Labels } from "../../model/labels.ts";

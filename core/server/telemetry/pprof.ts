@@ -4,8 +4,8 @@
  * The stack is a list of location IDs, and a location is a line in a function. Strings are stored
  * as indexes into a table whose first entry is "".
  */
-import { type MessageInit, message, repeated } from "../../cluster/rpc/message.ts";
-import { bytes, int64, string, uint } from "../../cluster/rpc/scalars.ts";
+import { type MessageInit, message, repeated } from "../../lib/bytes/proto-message.ts";
+import { bytes, int64, string, uint } from "../../lib/bytes/proto-scalars.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Frame } from "../../ports/profiler.ts";
 

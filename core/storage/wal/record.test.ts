@@ -132,6 +132,7 @@ test("decodeRecord() reads entries of all three types", () => {
 
 const SECOND = 1_000_000_000n;
 const BASE = 1_700_000_000n * SECOND;
+const GO_ZERO_TIME = -62_135_596_800n * SECOND;
 const CHECKPOINT: CheckpointSeries = {
   kind: "checkpoint",
   tenant: "fake",
@@ -141,7 +142,7 @@ const CHECKPOINT: CheckpointSeries = {
     {
       from: BASE + 1n,
       to: BASE + SECOND,
-      flushedAt: undefined,
+      flushedAt: GO_ZERO_TIME,
       lastUpdated: BASE + 2n * SECOND,
       closed: true,
       synced: false,

@@ -69,7 +69,7 @@ export function decodeRecord(bytes: Uint8Array): WalRecord {
     case RECORD.entries3:
       return readEntries(cursor, type);
     case RECORD.checkpoint:
-      return decodeCheckpointSeries(bytes);
+      return decodeCheckpointSeries(bytes.subarray(1));
     case RECORD.rows:
       return readRowsRecord(cursor);
     case RECORD.manifest:

@@ -9,10 +9,17 @@
  * A frame is one byte for its kind, and a payload. A unary call has its request in `call` and its
  * response in `done`.
  */
+
+import {
+  type MessageInit,
+  type MessageOf,
+  mapOf,
+  message,
+  repeated,
+} from "../../../lib/bytes/proto-message.ts";
+import { bool, bytes, string, uint } from "../../../lib/bytes/proto-scalars.ts";
 import { Corrupt } from "../../../model/errors.ts";
 import { RpcFailure } from "../../../ports/rpc.ts";
-import { type MessageInit, type MessageOf, mapOf, message, repeated } from "../message.ts";
-import { bool, bytes, string, uint } from "../scalars.ts";
 
 export const LASTING_PATH = "/lokits.Member/Calls";
 

@@ -13,7 +13,7 @@ import {
   type SAMPLE_QUERY_REQUEST,
   type TAIL_REQUEST,
 } from "../../../cluster/rpc/logproto.ts";
-import type { MessageOf } from "../../../cluster/rpc/message.ts";
+import type { MessageOf } from "../../../lib/bytes/proto-message.ts";
 import { ByteWriter } from "../../../lib/bytes/writer.ts";
 import { xxhash64 } from "../../../lib/bytes/xxhash64.ts";
 import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";

@@ -9,9 +9,9 @@
 
 import { getCallTenant } from "../../../cluster/rpc/call-metadata.ts";
 import type { QUERY_REQUEST } from "../../../cluster/rpc/logproto.ts";
-import type { MessageOf } from "../../../cluster/rpc/message.ts";
 import { MESSAGE_BYTES } from "../../../cluster/rpc/snapshot.ts";
 import { encodePush } from "../../../ingest/codec/encode-proto.ts";
+import type { MessageOf } from "../../../lib/bytes/proto-message.ts";
 import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";

@@ -6,8 +6,8 @@
 
 import { getCallTenant } from "../../../cluster/rpc/call-metadata.ts";
 import type { QUERY_REQUEST } from "../../../cluster/rpc/logproto.ts";
-import type { MessageOf } from "../../../cluster/rpc/message.ts";
 import type { ReplicaStatus } from "../../../cluster/rpc/replica.ts";
+import type { MessageOf } from "../../../lib/bytes/proto-message.ts";
 import type { LimitsProvider } from "../../../model/limits.ts";
 import type { Schema } from "../../../model/schema.ts";
 import { nsToMs } from "../../../model/time.ts";

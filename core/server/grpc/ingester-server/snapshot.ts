@@ -5,7 +5,6 @@
  */
 
 import { getCallTenant } from "../../../cluster/rpc/call-metadata.ts";
-import type { MessageInit } from "../../../cluster/rpc/message.ts";
 import {
   decodeWindows,
   encodeStreams,
@@ -19,6 +18,7 @@ import {
 } from "../../../cluster/rpc/snapshot.ts";
 import type { Ingester } from "../../../ingest/ingester/ingester.ts";
 import { listCopies, type StreamCopies } from "../../../ingest/ingester/stream-copies.ts";
+import type { MessageInit } from "../../../lib/bytes/proto-message.ts";
 import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { waitAtMost } from "../../../lib/concurrency/timeout.ts";

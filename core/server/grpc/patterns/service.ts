@@ -6,10 +6,10 @@
 import type { PatternStore } from "../../../analysis/patterns/pattern-store.ts";
 import { handleServerStream } from "../../../cluster/rpc/call.ts";
 import { getCallTenant } from "../../../cluster/rpc/call-metadata.ts";
-import type { MessageOf } from "../../../cluster/rpc/message.ts";
 import { INGESTER_PATTERNS, PATTERN_INGESTER } from "../../../cluster/rpc/methods.ts";
 import type { PATTERNS_REQUEST } from "../../../cluster/rpc/query-range.ts";
 import { observeAcceptedRows } from "../../../ingest/ingester/row-observer.ts";
+import type { MessageOf } from "../../../lib/bytes/proto-message.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
 import { parseSelector } from "../../../logql/syntax/parse.ts";

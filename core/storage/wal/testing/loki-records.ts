@@ -1,7 +1,7 @@
 /** Writes the WAL records of Loki and of earlier formats, for the tests of their readers. */
 
 import { ByteWriter } from "../../../lib/bytes/writer.ts";
-import { type CheckpointSeries, GO_ZERO_TIME } from "../checkpoint-record.ts";
+import type { CheckpointSeries } from "../checkpoint-record.ts";
 import { RECORD } from "../layout.ts";
 import type { EntriesRecord, SeriesRecord } from "../record.ts";
 
@@ -52,7 +52,7 @@ function writeEntries(out: ByteWriter, { tenant, groups }: EntriesRecord): void 
 function writeCheckpointSeries(out: ByteWriter, series: CheckpointSeries): void {
   const { tenant, fingerprint, labels, to, lastLine, entryCount, highestTime } = series;
   const chunks = series.chunks.map((chunk) => {
-    const times = [chunk.from, chunk.to, chunk.flushedAt ?? GO_ZERO_TIME, chunk.lastUpdated];
+    const times = [chunk.from, chunk.to, chunk.flushedAt, chunk.lastUpdated];
     return encodeMessage(
       ...times.map(encodeTime),
       chunk.closed,

@@ -11,8 +11,8 @@
  * them, and with times as bigint it decodes a stream of lines about half as fast.
  */
 
-import { ProtoReader, ProtoWriter } from "../../lib/bytes/proto.ts";
 import { TooLarge } from "../../model/errors.ts";
+import { ProtoReader, ProtoWriter } from "./proto.ts";
 
 /**
  * How a field is read and written. The two types differ for messages, whose fields are all optional

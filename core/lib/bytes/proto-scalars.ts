@@ -1,12 +1,12 @@
 /**
- * The scalar field types for the protobuf message tables of message.ts, such as `string` in
+ * The scalar field types for the protobuf message tables of proto-message.ts, such as `string` in
  * `message({ key: [1, string] })`. Each says how a value is read and written, and what a field that
  * was not sent decodes to.
  */
 
-import type { ProtoReader, ProtoWriter } from "../../lib/bytes/proto.ts";
 import { NS_PER_SECOND } from "../../model/time.ts";
-import { type FieldCodec, message } from "./message.ts";
+import type { ProtoReader, ProtoWriter } from "./proto.ts";
+import { type FieldCodec, message } from "./proto-message.ts";
 
 function scalar<T>(
   absent: T,
