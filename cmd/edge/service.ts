@@ -30,7 +30,7 @@ import { FAMILIES } from "../../core/server/telemetry/metric-families.ts";
 import { Metrics } from "../../core/server/telemetry/metrics.ts";
 import { ActiveDeletes } from "../../core/storage/deletes/active-deletes.ts";
 import { BucketDeleteRequests } from "../../core/storage/deletes/bucket-request-store.ts";
-import { FilteredSource } from "../../core/storage/deletes/filtered-source.ts";
+import { hideDeletedLines } from "../../core/storage/deletes/filtered-source.ts";
 import { Bucket } from "../../core/storage/store/bucket.ts";
 import { discoverSchema } from "../../core/storage/store/index/discover-schema.ts";
 import { Buckets } from "../../core/storage/store/objects/buckets.ts";
@@ -205,7 +205,7 @@ function createQuerier(
     expireListings: () => bucket.files.expireListings(),
   });
   return new Querier({
-    sources: [inbox, bucket.source].map((source) => new FilteredSource(source, activeDeletes)),
+    sources: [inbox, bucket.source].map((source) => hideDeletedLines(source, activeDeletes)),
     limits,
     clock,
     fetch: PREFETCH_LIMITS,

@@ -9,7 +9,7 @@ import type { LogSource } from "../../../core/ports/log-source.ts";
 import { NOOP_METER } from "../../../core/ports/meter.ts";
 import { ActiveDeletes } from "../../../core/storage/deletes/active-deletes.ts";
 import { BucketDeleteRequests, byAge } from "../../../core/storage/deletes/bucket-request-store.ts";
-import { FilteredSource } from "../../../core/storage/deletes/filtered-source.ts";
+import { hideDeletedLines } from "../../../core/storage/deletes/filtered-source.ts";
 import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { stderrLogger } from "../../platform/logger.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -53,5 +53,5 @@ export async function withoutDeletedLines(
   const listUnreadable = () => requestStores.flatMap((store) => store.listUnreadable());
   const deps = { requests: { list, listUnreadable }, limits: COMMAND_LIMITS, meter: NOOP_METER };
   const activeDeletes = new ActiveDeletes({ ...deps, clock, logger });
-  return new FilteredSource(buckets.source, activeDeletes);
+  return hideDeletedLines(buckets.source, activeDeletes);
 }

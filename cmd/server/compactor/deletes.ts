@@ -31,7 +31,7 @@ import {
 } from "../../../core/storage/deletes/bucket-request-store.ts";
 import {
   type DeleteFilters,
-  FilteredSource,
+  hideDeletedLines,
 } from "../../../core/storage/deletes/filtered-source.ts";
 import { MirroredDeleteRequests } from "../../../core/storage/deletes/mirrored-request-store.ts";
 import { PausedDeletes } from "../../../core/storage/deletes/paused-deletes.ts";
@@ -114,7 +114,7 @@ export async function openDeletes(
     isActive: active.isActive,
     invalidateFilters: () => active.changed(),
     ...(!hasCompactorAddress(config) && { generation: (tenants) => active.generation(tenants) }),
-    withoutDeletedLines: (source) => new FilteredSource(source, active),
+    withoutDeletedLines: (source) => hideDeletedLines(source, active),
     close: () => {
       closing.abort();
       return requests.close();
@@ -141,7 +141,7 @@ export function withoutCompactor(filters: DeleteFilters): Deletes {
   return {
     requests: undefined,
     routes: [],
-    withoutDeletedLines: (source) => new FilteredSource(source, filters),
+    withoutDeletedLines: (source) => hideDeletedLines(source, filters),
     close: async () => {},
   };
 }

@@ -2,7 +2,7 @@
 
 import { TooManyStreams } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { LogSource } from "../../ports/log-source.ts";
+import { type LogSource, wrapSource } from "../../ports/log-source.ts";
 import { listUnindexedChunks } from "../../storage/store/chunks/ingester-chunks.ts";
 import { joinSources } from "../../storage/store/merged-source.ts";
 import type { Buckets } from "../../storage/store/objects/buckets.ts";
@@ -24,10 +24,7 @@ export function createClusterSource(
 ): LogSource {
   const { buckets, index, clock } = store;
   const uploaded: LogSource = {
-    streams: (select, hints) => index.streams(select, hints),
-    labelNames: (select) => index.labelNames(select),
-    labelValues: (select, name) => index.labelValues(select, name),
-    series: (select) => index.series(select),
+    ...wrapSource((read) => read(index)),
     // Count only uploaded index files. The ingesters, including one in this process, count the
     // remaining chunks themselves.
     volume: (select) => index.volume({ ...select, uploadedOnly: true }),

@@ -28,7 +28,7 @@ import {
 import { settle } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import { DeleteFilter } from "../../storage/deletes/filter.ts";
-import { FilteredSource } from "../../storage/deletes/filtered-source.ts";
+import { hideDeletedLines } from "../../storage/deletes/filtered-source.ts";
 import { inShards } from "../../storage/store/index/shard.ts";
 import { Buckets } from "../../storage/store/objects/buckets.ts";
 import { Querier } from "../engine/querier.ts";
@@ -231,11 +231,7 @@ test("a query gets few labels and lists once, also for a shard or beside another
   const request = { tenant: SINGLE_TENANT, query: '{app="x"}', id: "1", part: 0, createdMs: 0 };
   const filter = new DeleteFilter([{ ...request, status: "received", startMs: 0, endMs: 1000 }]);
   const filters = { getFilter: async () => filter, listProblems: async () => [] };
-  for (const wrapped of [
-    source,
-    inShards(source, ["0_of_2"]),
-    new FilteredSource(source, filters),
-  ]) {
+  for (const wrapped of [source, inShards(source, ["0_of_2"]), hideDeletedLines(source, filters)]) {
     for (const query of [COUNT, LOG_QUERIES[1]!]) {
       const run = async (fastPaths: string) => {
         configureFastPaths(fastPaths);

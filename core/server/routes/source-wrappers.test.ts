@@ -24,7 +24,7 @@ import type { TestEntry } from "../../query/engine/scan/memory-scanner.ts";
 import { createClusterSource, createStandaloneSource } from "../../query/remote/cluster-source.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { DeleteFilter } from "../../storage/deletes/filter.ts";
-import { FilteredSource } from "../../storage/deletes/filtered-source.ts";
+import { hideDeletedLines } from "../../storage/deletes/filtered-source.ts";
 import { inShards } from "../../storage/store/index/shard.ts";
 import { joinSources } from "../../storage/store/merged-source.ts";
 import { meteredSource } from "../../storage/store/metered.ts";
@@ -123,7 +123,7 @@ function withDelete(source: LogSource, query: string): LogSource {
   const filter = new DeleteFilter([
     { ...range, tenant, query, id: "1", part: 0, status: "received" },
   ]);
-  return new FilteredSource(source, {
+  return hideDeletedLines(source, {
     getFilter: async () => filter,
     listProblems: async () => [],
   });

@@ -23,7 +23,7 @@ import { SIM_SCHEMA } from "../../sim/schema.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { Bucket } from "../store/bucket.ts";
 import { DeleteFilter } from "./filter.ts";
-import { FilteredSource } from "./filtered-source.ts";
+import { hideDeletedLines } from "./filtered-source.ts";
 
 const EPOCH_MS = 1_700_002_800_000;
 const LIMITS = { forTenant: () => ({ ...DEFAULT_LIMITS, splitQueriesByIntervalMs: 0 }) };
@@ -114,7 +114,7 @@ async function createQuerier(
   await push(ingester, all.slice(half));
   const filter = new DeleteFilter(deleteRules.map(toRequest));
   const withFilter = (source: LogSource) =>
-    new FilteredSource(source, { getFilter: async () => filter, listProblems: async () => [] });
+    hideDeletedLines(source, { getFilter: async () => filter, listProblems: async () => [] });
   const sources = [new IngesterSource(ingester), bucket.source];
   return new Querier({
     sources: deleteRules.length === 0 ? sources : sources.map(withFilter),
@@ -203,7 +203,7 @@ test("fully deleted spans are not opened, and unaffected spans pass through unch
   // Each span lasts 10 ms, so the rule covers all of the second span and part of the third.
   const rule = { stream: undefined, word: undefined, startMs: 10, endMs: 25 };
   const filter = new DeleteFilter([toRequest(rule, 0)]);
-  const filtered = new FilteredSource(source, {
+  const filtered = hideDeletedLines(source, {
     getFilter: async () => filter,
     listProblems: async () => [],
   });

@@ -4,7 +4,6 @@
  * deleted spans and blocks are dropped unread, and partly deleted blocks are filtered as they are
  * read. Labels, series and volumes come from the index and change only after compaction.
  */
-import type { StreamId } from "../../model/block.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import { addWarning } from "../../model/stats.ts";
 import type { Tenant } from "../../model/tenant.ts";
@@ -17,13 +16,13 @@ import type {
   Select,
   Span,
   StreamSpans,
-  StreamVolume,
 } from "../../ports/log-source.ts";
 import {
   deriveMemorySpan,
   deriveStoredSpan,
   requireFullList,
   splitRun,
+  wrapSource,
 } from "../../ports/log-source.ts";
 import type { DeleteFilter, StreamDeletes } from "./filter.ts";
 
@@ -34,20 +33,12 @@ export interface DeleteFilters {
   listProblems(tenant: Tenant): Promise<readonly string[]>;
 }
 
-export class FilteredSource implements LogSource {
-  readonly #source: LogSource;
-  readonly #filters: DeleteFilters;
-
-  constructor(source: LogSource, filters: DeleteFilters) {
-    this.#source = source;
-    this.#filters = filters;
-  }
-
-  async streams(select: Select, hints?: ReadHints): Promise<StreamSpans[]> {
+export function hideDeletedLines(source: LogSource, filters: DeleteFilters): LogSource {
+  async function streams(select: Select, hints?: ReadHints): Promise<StreamSpans[]> {
     const { tenant, stats } = select;
-    const filter = await this.#filters.getFilter(tenant);
+    const filter = await filters.getFilter(tenant);
     if (stats !== undefined) {
-      for (const problem of await this.#filters.listProblems(tenant)) {
+      for (const problem of await filters.listProblems(tenant)) {
         addWarning(
           stats,
           `the result may include deleted lines, a request cannot be read: ${problem}`,
@@ -55,8 +46,8 @@ export class FilteredSource implements LogSource {
       }
     }
     if (!filter?.overlaps(nsToMs(select.from), nsToMsCeil(select.through)))
-      return await this.#source.streams(select, hints);
-    const found = await this.#source.streams(select, requireFullList(hints));
+      return await source.streams(select, hints);
+    const found = await source.streams(select, requireFullList(hints));
     const lastTime = select.through - 1n;
     return found.flatMap(({ stream, spans }) => {
       const deletes = filter.forStream(stream.labels, select.from, lastTime);
@@ -66,22 +57,7 @@ export class FilteredSource implements LogSource {
       return remaining.length === 0 ? [] : [{ stream, spans: remaining }];
     });
   }
-
-  labelNames(select: Select): Promise<string[]> {
-    return this.#source.labelNames(select);
-  }
-
-  labelValues(select: Select, name: string): Promise<string[]> {
-    return this.#source.labelValues(select, name);
-  }
-
-  series(select: Select): Promise<StreamId[]> {
-    return this.#source.series(select);
-  }
-
-  volume(select: Select): Promise<StreamVolume[]> {
-    return this.#source.volume(select);
-  }
+  return { ...wrapSource((read) => read(source)), streams };
 }
 
 interface TimeBounds {

@@ -34,7 +34,7 @@ import { Random } from "../../../sim/random.ts";
 import { SIM_SCHEMA } from "../../../sim/schema.ts";
 import { MemoryObjectStore } from "../../../sim/store.ts";
 import { DeleteFilter } from "../../../storage/deletes/filter.ts";
-import { FilteredSource } from "../../../storage/deletes/filtered-source.ts";
+import { hideDeletedLines } from "../../../storage/deletes/filtered-source.ts";
 import { Bucket } from "../../../storage/store/bucket.ts";
 import { joinSources } from "../../../storage/store/merged-source.ts";
 import { startInlineBuild } from "../../../storage/store/segments/build.ts";
@@ -126,7 +126,7 @@ class Testbed {
       return found.filter(({ stream }) => isVisible(stream));
     };
     const filters = { getFilter: async () => this.deletes, listProblems: async () => [] };
-    const sources = [new FilteredSource({ ...all, streams }, filters)];
+    const sources = [hideDeletedLines({ ...all, streams }, filters)];
     const partialResults = createPartialResultRegion(new MemoryCache());
     this.#plain = new Querier({ ...deps, sources });
     this.#caching = new Querier({ ...deps, sources, partialResults });

@@ -15,7 +15,7 @@ import type { Clock } from "../../../ports/clock.ts";
 import type { LogSource } from "../../../ports/log-source.ts";
 import type { ServerCallContext } from "../../../ports/rpc.ts";
 import { DeleteFilter } from "../../../storage/deletes/filter.ts";
-import { FilteredSource } from "../../../storage/deletes/filtered-source.ts";
+import { hideDeletedLines } from "../../../storage/deletes/filtered-source.ts";
 import { inShards, resolveShards } from "../../../storage/store/index/shard.ts";
 import type { UploadedChunks } from "../../../storage/store/index/uploaded-chunks.ts";
 
@@ -66,5 +66,5 @@ export function createSourceRestrictor(
   });
   const filter = new DeleteFilter(deletes);
   const filters = { getFilter: async () => filter, listProblems: async () => [] };
-  return (source: LogSource) => new FilteredSource(inShards(source, shards), filters);
+  return (source: LogSource) => hideDeletedLines(inShards(source, shards), filters);
 }

@@ -32,7 +32,7 @@ import {
   appliedRequests,
   BucketDeleteRequests,
 } from "../../../storage/deletes/bucket-request-store.ts";
-import { FilteredSource } from "../../../storage/deletes/filtered-source.ts";
+import { hideDeletedLines } from "../../../storage/deletes/filtered-source.ts";
 import type { BucketOptions } from "../../../storage/store/bucket.ts";
 import { LocalIndexFiles } from "../../../storage/store/index/local-index-files.ts";
 import type { Buckets } from "../../../storage/store/objects/buckets.ts";
@@ -174,7 +174,7 @@ export class SimServer {
       this.querier = createQuerierRole(context, {
         ...ports,
         index: buckets.source,
-        withoutDeletedLines: (source) => (deletes ? new FilteredSource(source, deletes) : source),
+        withoutDeletedLines: (source) => (deletes ? hideDeletedLines(source, deletes) : source),
       });
     }
     if (roles.includes("compactor")) {

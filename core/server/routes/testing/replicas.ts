@@ -16,7 +16,7 @@ import { SimClock } from "../../../sim/clock.ts";
 import type { Random } from "../../../sim/random.ts";
 import { MemoryObjectStore } from "../../../sim/store.ts";
 import { DeleteFilter } from "../../../storage/deletes/filter.ts";
-import { FilteredSource } from "../../../storage/deletes/filtered-source.ts";
+import { hideDeletedLines } from "../../../storage/deletes/filtered-source.ts";
 import { Bucket } from "../../../storage/store/bucket.ts";
 import { startInlineBuild } from "../../../storage/store/segments/build.ts";
 import { SCHEMA_V13, TestIngesters, type TestOptions } from "../../grpc/testing/ingesters.ts";
@@ -119,8 +119,8 @@ export async function createReplicaCluster(
   const { clock } = ingesters;
   const filter = deletes.length > 0 ? new DeleteFilter(deletes) : undefined;
   const filters = { getFilter: async () => filter, listProblems: async () => [] };
-  const sources = [ingesters.source, bucket.source].map(
-    (source) => new FilteredSource(source, filters),
+  const sources = [ingesters.source, bucket.source].map((source) =>
+    hideDeletedLines(source, filters),
   );
   const workers = createCloningWorkers(clock);
   const querier = new Querier({ sources, limits, clock, workers, taskBytes: 30_000 });
