@@ -4,7 +4,9 @@
  *
  * Records carry no version; the version in the queue directory's `state.json` applies to them.
  */
-import { ProtoReader, ProtoWriter } from "../lib/bytes/proto.ts";
+import { ProtoWriter } from "../lib/bytes/proto.ts";
+import { message, repeated } from "../lib/bytes/proto-message.ts";
+import { bytes, string, uint } from "../lib/bytes/proto-scalars.ts";
 import { ByteWriter } from "../lib/bytes/writer.ts";
 import type { Batch } from "./batcher.ts";
 import { formatUsedTimes, type Position, parseUsedTimes } from "./positions.ts";
@@ -72,49 +74,30 @@ function writeFieldHeader(out: ByteWriter, field: number, contentBytes: number):
   out.uvarint(contentBytes);
 }
 
-export function decodeRecord(bytes: Uint8Array): QueueRecord {
-  const reader = new ProtoReader(bytes);
-  let seq = 0;
+const POSITION = message({
+  source: [POSITION_FIELD.source, string],
+  offset: [POSITION_FIELD.offset, string],
+  mark: [POSITION_FIELD.mark, string],
+  usedTimes: [POSITION_FIELD.usedTimes, string],
+});
+const BATCH = message({
+  tenant: [BATCH_FIELD.tenant, string],
+  entries: [BATCH_FIELD.entries, uint],
+  lineBytes: [BATCH_FIELD.lineBytes, uint],
+  body: [BATCH_FIELD.body, bytes],
+  id: [BATCH_FIELD.id, string],
+});
+const RECORD = message({
+  seq: [RECORD_FIELD.seq, uint],
+  positions: [RECORD_FIELD.position, repeated(POSITION)],
+  batches: [RECORD_FIELD.batch, repeated(BATCH)],
+});
+
+export function decodeRecord(encoded: Uint8Array): QueueRecord {
+  const record = RECORD.decode(encoded);
   const positions = new Map<string, Position>();
-  const batches: Batch[] = [];
-  while (reader.next()) {
-    if (reader.number === RECORD_FIELD.seq) seq = reader.uint();
-    else if (reader.number === RECORD_FIELD.position) {
-      const [source, position] = readPosition(reader.message());
-      positions.set(source, position);
-    } else if (reader.number === RECORD_FIELD.batch) batches.push(readBatch(reader.message()));
-    else reader.skip();
-  }
-  return { seq, positions, batches };
-}
-
-function readPosition(reader: ProtoReader): [string, Position] {
-  let source = "";
-  let offset = "";
-  let mark = "";
-  let usedTimes = "";
-  while (reader.next()) {
-    if (reader.number === POSITION_FIELD.source) source = reader.string();
-    else if (reader.number === POSITION_FIELD.offset) offset = reader.string();
-    else if (reader.number === POSITION_FIELD.usedTimes) usedTimes = reader.string();
-    else mark = reader.string();
-  }
-  return [source, { offset, mark, ...parseUsedTimes(usedTimes) }];
-}
-
-function readBatch(reader: ProtoReader): Batch {
-  let id = "";
-  let tenant = "";
-  let entries = 0;
-  let lineBytes = 0;
-  let body = new Uint8Array(0);
-  while (reader.next()) {
-    if (reader.number === BATCH_FIELD.tenant) tenant = reader.string();
-    else if (reader.number === BATCH_FIELD.entries) entries = reader.uint();
-    else if (reader.number === BATCH_FIELD.lineBytes) lineBytes = reader.uint();
-    else if (reader.number === BATCH_FIELD.body) body = reader.bytes().slice();
-    else if (reader.number === BATCH_FIELD.id) id = reader.string();
-    else reader.skip();
-  }
-  return { id, tenant, entries, lineBytes, body };
+  for (const { source, offset, mark, usedTimes } of record.positions)
+    positions.set(source, { offset, mark, ...parseUsedTimes(usedTimes) });
+  const batches = record.batches.map((batch) => ({ ...batch, body: batch.body.slice() }));
+  return { seq: record.seq, positions, batches };
 }
