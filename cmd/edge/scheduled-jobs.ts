@@ -32,59 +32,50 @@ export interface ScheduledJobsDeps {
   readonly meter: Meter;
 }
 
-export class ScheduledJobs {
-  readonly #deps: ScheduledJobsDeps;
-
-  constructor(deps: ScheduledJobsDeps) {
-    this.#deps = deps;
-  }
-
-  async run({ compacts }: { readonly compacts: boolean }): Promise<void> {
-    const { bucket, logger, meter } = this.#deps;
-    const holder = `worker-${clock.now()}`;
-    const options = { ...this.#buildPassOptions(bucket), holder };
-    // If another worker holds the lease, `withLease` skips the callback and returns that lease.
-    const otherLease = await withLease(options, async (leasedOptions) => {
-      const [location] = leasedOptions.locations as [IndexLocation];
-      const schema = bucket.schema!;
-      const deps = {
-        objects: location.objects,
-        sink: bucket,
-        schema,
-        codecs,
-        clock,
-        logger,
-        meter,
-      };
-      const stored = await storePushes({
-        ...deps,
-        encoding: CHUNK_ENCODING,
-        budget: CRON_RUN_BUDGET,
-      });
-      if (stored.lines > 0) logger.log("info", "flushed staged pushes", { ...stored });
-      if (compacts) await runPass(leasedOptions);
-    }).finally(() => endLeaseReservations(options));
-    if (otherLease !== undefined)
-      logger.log("info", "another worker holds the lease", { holder: otherLease.holder });
-  }
-
-  #buildPassOptions(bucket: Bucket): PassOptions {
-    const { config, requests, limits: tenantLimits, logger, meter } = this.#deps;
-    const { deletes: settings, ...passSettings } = compactorSettings(config);
-    const { objects, indexObjects: store, indexPrefix: prefix, chunks, segments } = bucket;
-    return {
-      ...passSettings,
+export async function runScheduledJobs(
+  deps: ScheduledJobsDeps,
+  { compacts }: { readonly compacts: boolean },
+): Promise<void> {
+  const { bucket, logger, meter } = deps;
+  const holder = `worker-${clock.now()}`;
+  const options = { ...buildPassOptions(deps), holder };
+  // If another worker holds the lease, `withLease` skips the callback and returns that lease.
+  const otherLease = await withLease(options, async (leasedOptions) => {
+    const [location] = leasedOptions.locations as [IndexLocation];
+    const stored = await storePushes({
+      objects: location.objects,
+      sink: bucket,
+      schema: bucket.schema!,
       codecs,
       clock,
-      random,
       logger,
       meter,
-      tenantLimits,
-      locations: [{ store, prefix, objects, chunks, segments }],
-      schema: bucket.schema!,
-      ...(passSettings.retention.enabled && {
-        deletes: { requests, settings, barrier: inboxBarrier(objects, logger) },
-      }),
-    };
-  }
+      encoding: CHUNK_ENCODING,
+      budget: CRON_RUN_BUDGET,
+    });
+    if (stored.lines > 0) logger.log("info", "flushed staged pushes", { ...stored });
+    if (compacts) await runPass(leasedOptions);
+  }).finally(() => endLeaseReservations(options));
+  if (otherLease !== undefined)
+    logger.log("info", "another worker holds the lease", { holder: otherLease.holder });
+}
+
+function buildPassOptions(deps: ScheduledJobsDeps): PassOptions {
+  const { config, bucket, requests, limits: tenantLimits, logger, meter } = deps;
+  const { deletes: settings, ...passSettings } = compactorSettings(config);
+  const { objects, indexObjects: store, indexPrefix: prefix, chunks, segments } = bucket;
+  return {
+    ...passSettings,
+    codecs,
+    clock,
+    random,
+    logger,
+    meter,
+    tenantLimits,
+    locations: [{ store, prefix, objects, chunks, segments }],
+    schema: bucket.schema!,
+    ...(passSettings.retention.enabled && {
+      deletes: { requests, settings, barrier: inboxBarrier(objects, logger) },
+    }),
+  };
 }

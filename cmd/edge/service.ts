@@ -52,7 +52,7 @@ import {
   MAX_QUERY_PAGE_BYTES,
   PREFETCH_LIMITS,
 } from "./limits.ts";
-import { ScheduledJobs } from "./scheduled-jobs.ts";
+import { runScheduledJobs } from "./scheduled-jobs.ts";
 import { openStore } from "./store.ts";
 
 export interface EdgeService {
@@ -107,14 +107,8 @@ export async function openEdgeService(
     meter: metrics,
   });
   const querier = createQuerier(bucket, cache, activeDeletes, limits);
-  const jobs = new ScheduledJobs({
-    config,
-    bucket,
-    requests: deleteRequests,
-    limits,
-    logger,
-    meter: metrics,
-  });
+  const jobDeps = { config, bucket, requests: deleteRequests, limits, logger, meter: metrics };
+  const runJobs: EdgeService["runJobs"] = (options) => runScheduledJobs(jobDeps, options);
 
   const services: Services = {
     ...sharedDeps,
@@ -125,7 +119,7 @@ export async function openEdgeService(
     // The platform limits the memory of a worker, so this only counts.
     responseMemory: new MemoryBudget().holder("queries"),
     listTenants: () => new Buckets([bucket]).tenants(),
-    ingester: createIngesterAdmin(jobs),
+    ingester: createIngesterAdmin(runJobs),
     limitsPage: createLimitsPage(loaded, tenantLimits),
     ...(config.bool("page.enabled") && { page: createUiSource(config, logger) }),
     admin: createAdmin(loaded, logger),
@@ -144,7 +138,7 @@ export async function openEdgeService(
     // Copy the request: the platform's headers are immutable, and authentication sets the tenant
     // header.
     fetch: async (request) => await app.fetch(new Request(request)),
-    runJobs: (options) => jobs.run(options),
+    runJobs,
   };
 }
 
@@ -231,10 +225,10 @@ function createDistributor(
 }
 
 /** There is no real ingester: a flush stores the staged pushes, and a shutdown does nothing. */
-function createIngesterAdmin(jobs: ScheduledJobs): IngesterAdmin {
+function createIngesterAdmin(runJobs: EdgeService["runJobs"]): IngesterAdmin {
   return {
     flush: async () => {
-      await jobs.run({ compacts: false });
+      await runJobs({ compacts: false });
       return "done";
     },
     shutdown: async () => false,
