@@ -37,12 +37,8 @@ Examples:
   lokits compact index --store s3://logs --dry-run
   lokits compact index --config.file /etc/loki/config.yaml`,
   args,
-  run,
+  run: (flags, signal) => forEachBucket(flags, (bucket) => indexAndReport(bucket, flags, signal)),
 });
-
-async function run(flags: Flags, signal: AbortSignal): Promise<number> {
-  return await forEachBucket(flags, (bucket) => indexAndReport(bucket, flags, signal));
-}
 
 async function indexAndReport(bucket: Bucket, flags: Flags, signal: AbortSignal): Promise<number> {
   const { progress, printRecord, printFinding } = createReporter(flags, "index segments", "chunks");
