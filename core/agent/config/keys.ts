@@ -25,19 +25,13 @@ export const CLIENT: readonly KeyDefinition[] = [
   ["stream_lag_labels", "free", undefined, ""],
 ];
 
+const FILE_WATCH: readonly KeyDefinition[] = [
+  ["min_poll_frequency", "duration", "250ms", "file-watch.min_poll_frequency"],
+  ["max_poll_frequency", "duration", "250ms", "file-watch.max_poll_frequency"],
+];
+
 export const PROMTAIL: readonly KeyDefinition[] = [
-  [
-    "global.file_watch_config.min_poll_frequency",
-    "duration",
-    "250ms",
-    "file-watch.min_poll_frequency",
-  ],
-  [
-    "global.file_watch_config.max_poll_frequency",
-    "duration",
-    "250ms",
-    "file-watch.max_poll_frequency",
-  ],
+  ...under("global.file_watch_config", FILE_WATCH),
   ...under("server", serverKeys("80")),
   ["clients", { list: CLIENT }, undefined, ""],
   ...under("client", CLIENT),
