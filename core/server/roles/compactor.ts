@@ -78,30 +78,20 @@ export function createCompactorRole(context: RoleContext, ports: CompactorPorts)
  */
 export function listIndexLocations({ all }: Buckets): IndexLocation[] {
   return all.map((bucket) => {
-    const {
-      indexObjects: store,
-      indexPrefix: prefix,
-      objects,
-      chunks,
-      segments,
-      segmentWriter,
-      measureDisk,
-    } = bucket;
-    const ownsTable = (name: string) => bucket.ownsTable(name);
+    const { indexObjects: store, indexPrefix: prefix } = bucket;
     const sharing = all.filter(
       (other) => other.indexObjects === store && other.indexPrefix === prefix,
     );
-    const readsTable = (name: string) => sharing.some((other) => other.ownsTable(name));
     return {
       store,
       prefix,
-      objects,
-      chunks,
-      segments,
-      segmentWriter,
-      measureDisk,
-      ownsTable,
-      readsTable,
+      objects: bucket.objects,
+      chunks: bucket.chunks,
+      segments: bucket.segments,
+      segmentWriter: bucket.segmentWriter,
+      measureDisk: bucket.measureDisk,
+      ownsTable: (name: string) => bucket.ownsTable(name),
+      readsTable: (name: string) => sharing.some((other) => other.ownsTable(name)),
     };
   });
 }
