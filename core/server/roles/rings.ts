@@ -76,23 +76,20 @@ export function createRings(
         const ownHistory = name === "ingester" ? history : undefined;
         return new StoredRing({ store, key, clock, settings, history: ownHistory });
       }),
-    lifecycler: (name) => {
-      const existing = lifecyclers.get(name);
-      if (existing !== undefined) return existing;
-      const { key, self, lifecycler: settings, tokensFile: file } = ringConfig(config, name);
-      const lifecycler = new Lifecycler({
-        store,
-        key,
-        settings,
-        clock,
-        random,
-        logger,
-        self: identify(self),
-        tokensFile: file === "" ? undefined : openTokensFile(file),
-      });
-      lifecyclers.set(name, lifecycler);
-      return lifecycler;
-    },
+    lifecycler: (name) =>
+      lifecyclers.getOrInsertComputed(name, () => {
+        const { key, self, lifecycler: settings, tokensFile: file } = ringConfig(config, name);
+        return new Lifecycler({
+          store,
+          key,
+          settings,
+          clock,
+          random,
+          logger,
+          self: identify(self),
+          tokensFile: file === "" ? undefined : openTokensFile(file),
+        });
+      }),
     lifecyclers: () => lifecyclers,
   };
   history?.watch(
