@@ -105,26 +105,14 @@ export function adminRoutes({ admin, metrics, clock }: Services, settings: HttpS
       summary: "The state of each component.",
       responses: { 200: textResponseDoc("One line per component.", "querier => Running") },
     }),
-    route(
-      ["GET"],
-      "/analytics",
-      () => textResponse(200, "This instance doesn't report usage statistics.\n"),
-      {
-        ...STATUS_GROUP,
-        summary: "Usage reporting status; lokits sends no reports.",
-        responses: { 200: textResponseDoc("A notice that the feature is not used.") },
-      },
-    ),
-    route(
-      ["GET"],
-      "/partition-ring",
-      () => textResponse(200, "This instance doesn't use a partition ring.\n"),
-      {
-        ...MEMBERSHIP_GROUP,
-        summary: "Kafka partition ring status; lokits does not use Kafka.",
-        responses: { 200: textResponseDoc("A notice that the feature is not used.") },
-      },
-    ),
+    unusedFeatureRoute("/analytics", "This instance doesn't report usage statistics.", {
+      ...STATUS_GROUP,
+      summary: "Usage reporting status; lokits sends no reports.",
+    }),
+    unusedFeatureRoute("/partition-ring", "This instance doesn't use a partition ring.", {
+      ...MEMBERSHIP_GROUP,
+      summary: "Kafka partition ring status; lokits does not use Kafka.",
+    }),
     route(
       ["GET"],
       "/loki/api/v1/status/buildinfo",
@@ -139,28 +127,28 @@ export function adminRoutes({ admin, metrics, clock }: Services, settings: HttpS
       ...LOG_LEVEL_DOC,
       path: "/log_level",
       methods: {
-        GET: () => messageResponse(`Current log level is ${admin.logLevel()}`),
+        GET: () => messageResponse({ message: `Current log level is ${admin.logLevel()}` }),
         POST: setLogLevel,
       },
     },
   ];
 }
 
+function unusedFeatureRoute(path: string, notice: string, doc: Omit<RouteDoc, "responses">): Route {
+  const responses = { 200: textResponseDoc("A notice that the feature is not used.") };
+  return route(["GET"], path, () => textResponse(200, `${notice}\n`), { ...doc, responses });
+}
+
 function applyLogLevel(admin: Admin, name: string): Response {
   const level = parseLogLevel(name);
   if (level === undefined) {
     const text = `unrecognized log level ${JSON.stringify(name)}`;
-    return jsonResponse(
-      `${JSON.stringify({ status: "failed", message: text })}\n`,
-      JSON_TYPE.noCharset,
-      400,
-    );
+    return messageResponse({ status: "failed", message: text }, 400);
   }
   admin.setLogLevel(level);
-  const body = { status: "success", message: `Log level set to ${level}` };
-  return jsonResponse(`${JSON.stringify(body)}\n`, JSON_TYPE.noCharset);
+  return messageResponse({ status: "success", message: `Log level set to ${level}` });
 }
 
-function messageResponse(text: string): Response {
-  return jsonResponse(`${JSON.stringify({ message: text })}\n`, JSON_TYPE.noCharset);
+function messageResponse(body: { status?: string; message: string }, status = 200): Response {
+  return jsonResponse(`${JSON.stringify(body)}\n`, JSON_TYPE.noCharset, status);
 }
