@@ -367,7 +367,8 @@ export class IngesterLifecycle {
     const ingester = this.#ingester;
     const isBehind = ingester.backlogBytes > BEHIND_FRACTION * ingester.memory.holder.maxBytes;
     const uploadIndex = isBehind || this.#storeHealth.hasFailedUpload;
-    await this.flusher.sweep({ uploadIndex, isUrgent: uploadIndex, signal: this.#stop.signal });
+    const { signal } = this.#stop;
+    await this.flusher.sweep({ uploadIndex, isUrgent: uploadIndex, awaitsSegments: true, signal });
     // Another replica may have stored the chunks that failed here.
     if (this.#storeHealth.hasFailedUpload && !this.#hasChunksToStore())
       this.#storeHealth.forgetFailedUploads();

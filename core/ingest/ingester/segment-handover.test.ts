@@ -15,6 +15,7 @@ import { MemoryObjectStore } from "../../sim/store.ts";
 import { Bucket } from "../../storage/store/bucket.ts";
 import { type StartBuild, startInlineBuild } from "../../storage/store/segments/build.ts";
 import { Ingester } from "./ingester.ts";
+import { IngesterLifecycle } from "./lifecycle.ts";
 import { DEFAULT_INGESTER } from "./settings.ts";
 import type { FlushOptions } from "./sweep.ts";
 import { SECOND, START, Testbed } from "./testing/testbed.ts";
@@ -43,6 +44,7 @@ async function flushWithStalledBuild() {
     limits,
     settings: { ...DEFAULT_INGESTER, chunkEncoding: "snappy", chunkIdlePeriodMs: 1000 },
     indexMemory: new MemoryBudget().holder("live_segments"),
+    memoryBudget: new MemoryBudget(256 << 20),
   });
   const labels = createLabels({ app: "a" });
   const rows = rowsToBlock([[clock.now(), "line"]]);
@@ -51,7 +53,8 @@ async function flushWithStalledBuild() {
   await ingester.seal();
   ingester.indexer!.noteQuery(SINGLE_TENANT);
   await ingester.indexer!.update();
-  const flusher = ingester.createFlusher(bucket);
+  const lifecycle = new IngesterLifecycle(ingester, bucket, undefined);
+  const { flusher } = lifecycle;
   const countChunksAfterSweep = async (options?: FlushOptions) => {
     await flusher.sweep(options);
     return ingester.lines.chunks.size;
@@ -60,7 +63,7 @@ async function flushWithStalledBuild() {
   assert.ok([...ingester.lines.chunks.values()][0]!.indexed);
   await clock.advance(30_000);
   assert.equal(await countChunksAfterSweep(), 1);
-  return { clock, bucket, built, countChunksAfterSweep };
+  return { clock, bucket, built, ingester, lifecycle, countChunksAfterSweep };
 }
 
 test("a flushed chunk is released once its segment is written, or has failed", async () => {
@@ -80,6 +83,14 @@ test("it waits behind a long queue of builds, but for half an hour at most", asy
   assert.equal(await countChunksAfterSweep(), 1);
   await clock.advance(30_000);
   assert.equal(await countChunksAfterSweep(), 0);
+});
+
+test("it also waits while the periodic sweeps work off a backlog", async () => {
+  const { clock, ingester, lifecycle } = await flushWithStalledBuild();
+  ingester.measureBacklog = () => (ingester.backlogBytes = ingester.memory.holder.maxBytes / 2);
+  await lifecycle.start();
+  await clock.advance(120_000);
+  assert.equal(ingester.lines.chunks.size, 1);
 });
 
 test("it does not wait in a forced or urgent sweep", async () => {

@@ -36,6 +36,8 @@ export interface FlushOptions {
   readonly uploadIndex?: boolean;
   /** Has the other replicas store the due chunks now, instead of when their own are due. */
   readonly isUrgent?: boolean;
+  /** Keeps the chunks whose stored segments are queued. By default an urgent sweep releases them. */
+  readonly awaitsSegments?: boolean;
   /** After an abort no further chunk is started. This is not a failure. */
   readonly signal?: AbortSignal;
 }
@@ -186,6 +188,7 @@ export class Flusher {
   /** Returns the number of urgent chunks that are left to other replicas. */
   async #sweep(options: FlushOptions, isForced = options.force ?? false): Promise<number> {
     const { force = false, isUrgent = force, uploadIndex, signal } = options;
+    const { awaitsSegments = !isForced && !isUrgent } = options;
     const { earlyFlush, onIndexed, onReleased, clock, logger, settings } = this.#deps;
     const pacer = new Pacer(clock, undefined, "flush");
     earlyFlush.clear();
@@ -196,7 +199,7 @@ export class Flusher {
     let uploaded = false;
     let hasAdopted = false;
     const releaseExpired = async () => {
-      if (this.#retained.release({ awaitsSegments: !isForced && !isUrgent })) await onReleased();
+      if (this.#retained.release({ awaitsSegments })) await onReleased();
     };
     const upload = async () => {
       try {
