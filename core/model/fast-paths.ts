@@ -35,8 +35,13 @@ export const FAST_PATHS = {
   chunkRuns: new FastPath({ minRangeMs: 12 * 3_600_000 }),
   /** A log query with a limit lists its first days before it looks at further ones. */
   dayWindows: new FastPath({ windowMs: 86_400_000 }),
-  /** Over many recent lines, it begins with a window that has this size for each wanted line. */
-  timeWindows: new FastPath({ minChunks: 256, minBytes: 1 << 20, bytesPerLine: 512 }),
+  /** Over many chunks of one time, it begins with a window that has this size for each wanted line. */
+  timeWindows: new FastPath({
+    minChunks: 256,
+    minStoredChunks: 1024,
+    minBytes: 1 << 20,
+    bytesPerLine: 512,
+  }),
   /** Streams whose list would take more of the memory for queries are read in several passes. */
   streamPasses: new FastPath({ memoryFraction: 1 / 4, minStreams: 4096 }),
   /** Recent lines are indexed on another thread, from the first part of this size on. */

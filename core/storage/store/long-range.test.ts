@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
-import { takeFastPathUses } from "../../model/fast-paths.ts";
+import { configureFastPaths, takeFastPathUses } from "../../model/fast-paths.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { newScanStats } from "../../model/stats.ts";
 import { msToNs } from "../../model/time.ts";
@@ -84,6 +84,38 @@ test("random queries over runs, overlapping chunks and midnights equal a plain s
   }
   const { chunkRuns, dayWindows } = takeFastPathUses();
   assert.ok(chunkRuns! > 0 && dayWindows! > 0);
+});
+
+test("a page of many chunks of the same time opens only those of its first window", async () => {
+  const stored = new StoredDays(1);
+  // The comparison with a plain scan resets the thresholds.
+  const query: StoredDays["query"] = (...args) => {
+    configureFastPaths("timeWindows.minStoredChunks=20,timeWindows.bytesPerLine=20");
+    return stored.query(...args);
+  };
+  for (let app = 0; app < 40; app++) await stored.flush(DAY_0 + 25 * app, 200, [`app${app}`]);
+  await stored.compact();
+  const range = { start: msToNs(DAY_0 + 50_000), end: msToNs(DAY_0 + 150_000) };
+  for (const direction of ["backward", "forward"] as const) {
+    const { lines, select } = await query(ALL, { ...range, limit: 5, direction });
+    assert.equal(lines, 5);
+    assert.ok(select("chunk").length <= 16, `${select("chunk").length} chunks, ${direction}`);
+  }
+  const random = new Random(3);
+  for (let round = 0; round < 40; round++) {
+    const filter = random.pick(["", '|= "error"', "| logfmt | ms > 90", '|~ "ms=[12]7 "']);
+    await query(`${ALL} ${filter}`, {
+      start: msToNs(DAY_0 + random.int(0, 90_000)),
+      end: msToNs(DAY_0 + random.int(110_000, 210_000)),
+      limit: random.pick([1, 7, 95]),
+      direction: random.pick(["forward", "backward"] as const),
+    });
+  }
+  assert.ok(takeFastPathUses().timeWindows! > 20);
+
+  for (const { key } of await stored.listSegments()) await stored.env.objects.delete(key);
+  await query(ALL, { ...range, limit: 5 });
+  assert.equal(takeFastPathUses().timeWindows, undefined);
 });
 
 test("a match in a large chunk fetches its block, or the whole chunk if that block is damaged", async () => {

@@ -61,7 +61,8 @@ const CLUSTER_ROLES = ["write-0", "write-1", "write-2", "querier", "compactor"];
 const LOW_MEMORY_BYTES = 4 << 20;
 const REPLICATED = { common: { replication_factor: 3 } };
 const LONG_RANGE_PATHS =
-  "chunkRuns.minRangeMs=0,dayWindows.windowMs=300000,blockReads.minSavedBytes=0";
+  "chunkRuns.minRangeMs=0,dayWindows.windowMs=300000,blockReads.minSavedBytes=0," +
+  "timeWindows.minStoredChunks=1,timeWindows.bytesPerLine=1";
 const AS_IN_A_FLEET = {
   fastPaths:
     "timeWindows.minChunks=1,timeWindows.minBytes=0,timeWindows.bytesPerLine=1,indexThread.startBytes=0",

@@ -104,7 +104,7 @@ export class SourceScanner implements Scanner {
     try {
       if (!consumer?.hasFilter) {
         const spans = await findSpans(order);
-        const windows = selectSpans ? undefined : planTimeWindows(spans, request);
+        const windows = selectSpans ? undefined : await planTimeWindows(spans, request, context);
         if (windows !== undefined) {
           const index = new IndexScan([consumer!], [], context);
           return yield* readTimeWindows(spans, windows, index, (inputs, window, search) =>
@@ -139,7 +139,7 @@ export class SourceScanner implements Scanner {
       };
       const listed = await findSpans({ ...order, ...hints });
       const spans = starts?.begin(listed) ? skipEarlierRows(listed, starts, request) : listed;
-      const windows = planTimeWindows(spans, request);
+      const windows = await planTimeWindows(spans, request, context);
       const read = (inputs: SourceSpan[], window: ScanRequest, search?: SearchWindow) => {
         const { from, through } = window;
         const batcher =

@@ -1,7 +1,7 @@
 /**
- * Reads a log query with a limit in growing windows of time, if it lists many unflushed lines. Their
- * chunks all span the whole range, so ordering them rules none out, and opening one reads all of it.
- * Within a window, only the parts of that time are searched. If the index finds more matches in it than
+ * Reads a log query with a limit in growing windows of time, if it lists many unflushed lines or many
+ * indexed chunks of the same time. Ordering such chunks rules none out, so each would be opened.
+ * Within a window, only the rows of that time are searched. If the index finds more matches in it than
  * the limit, the window is shortened before any text is read.
  */
 import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
@@ -10,6 +10,7 @@ import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { msToNs, startOfMs } from "../../../model/time.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { sliceRows } from "../../../storage/chunk/replicas.ts";
+import type { ScanContext } from "../runtime/context.ts";
 import {
   estimateBytesWithin,
   overlapsWindow,
@@ -19,12 +20,13 @@ import {
 } from "../spans/scan-order.ts";
 import type { ScannedBlock, ScanRequest } from "../spans/scan-request.ts";
 import { searchesForId } from "./id-filter.ts";
-import type { IndexScan } from "./index-scan.ts";
+import { type IndexScan, locateChunks } from "./index-scan.ts";
 
 /** Each window visits every span, so there are few, and each is many times as long as the last. */
 const GROWTH = 8;
 const MIN_FIRST_FRACTION = 1 / GROWTH ** 4;
 const MAX_FRACTION = 1 / 4;
+const MIN_INDEXED_FRACTION = 7 / 8;
 /** The first window assumes that a filter accepts one of this many lines. */
 const LINES_PER_MATCH = 32;
 /** A shortened window has this many times the limit, since some matches may turn out to be duplicates. */
@@ -72,18 +74,42 @@ function shortenWindow(window: TimeWindow, matchTimesMs: readonly number[]): voi
 }
 
 /** Returns the windows in the order of the scan, or undefined if the range is best read whole. */
-export function planTimeWindows(
+export async function planTimeWindows(
   spans: readonly SourceSpan[],
   request: ScanRequest,
-): ScanRequest[] | undefined {
-  const { consumer, cutoff, limit, byStream, direction } = request;
-  const { minChunks, minBytes, bytesPerLine } = FAST_PATHS.timeWindows.thresholds;
+  context: ScanContext,
+): Promise<ScanRequest[] | undefined> {
+  const { consumer, cutoff, limit, byStream } = request;
+  const { timeWindows } = FAST_PATHS;
+  const { minChunks, minBytes, minStoredChunks } = timeWindows.thresholds;
   if (!consumer || !cutoff || !limit || byStream || searchesForId(consumer)) return undefined;
-  const lines = measureLines(spans, request);
-  if (!lines?.chunks || (lines.chunks < minChunks && lines.bytes < minBytes)) return undefined;
-  const wantedBytes = limit * bytesPerLine * (consumer.hasFilter ? LINES_PER_MATCH : 1);
+  // A remote span can be opened only once.
+  if (!timeWindows.isEnabled || spans.some(({ span }) => span!.kind === "remote")) return undefined;
+  const recent = spans.filter(({ span }) => span!.kind === "memory" && span!.indexed);
+  const lines = measureLines(recent, request);
+  const hasManyRecent = lines.chunks > 0 && (lines.chunks >= minChunks || lines.bytes >= minBytes);
+  let windows = hasManyRecent ? divideRange(lines, request) : undefined;
+  if (windows === undefined && spans.length >= minStoredChunks) {
+    windows = divideRange(measureLines(spans, request), request);
+    const first = spans.filter(({ span }) => windows && overlapsWindow(span!, windows[0]!));
+    if (first.length < minStoredChunks) return undefined;
+    // A chunk without an index segment would be fetched again for each window.
+    await locateChunks(first, context);
+    if (first.filter(({ chunk }) => chunk).length < MIN_INDEXED_FRACTION * first.length)
+      return undefined;
+  }
+  return windows && timeWindows.take() ? windows : undefined;
+}
+
+function divideRange(
+  lines: ReturnType<typeof measureLines>,
+  request: ScanRequest,
+): ScanRequest[] | undefined {
+  const { consumer, limit, direction } = request;
+  const { bytesPerLine } = FAST_PATHS.timeWindows.thresholds;
+  const wantedBytes = limit! * bytesPerLine * (consumer!.hasFilter ? LINES_PER_MATCH : 1);
   let fraction = Math.max(MIN_FIRST_FRACTION, wantedBytes / lines.bytes);
-  if (!(fraction <= MAX_FRACTION) || !FAST_PATHS.timeWindows.take()) return undefined;
+  if (!(fraction <= MAX_FRACTION)) return undefined;
   const windows: ScanRequest[] = [];
   let { from, through } = request;
   for (; fraction <= MAX_FRACTION; fraction *= GROWTH) {
@@ -100,13 +126,11 @@ export function planTimeWindows(
   return windows.filter((window) => window.from < window.through);
 }
 
-/** Measures the unflushed lines. Returns undefined if a span is remote, and so can be opened only once. */
 function measureLines(spans: readonly SourceSpan[], request: ScanRequest) {
   const lines = { chunks: 0, bytes: 0, from: request.through, through: request.from };
   for (const input of spans) {
     const span = input.span!;
-    if (span.kind === "remote") return undefined;
-    if (span.kind !== "memory" || !span.indexed || !overlapsWindow(span, request)) continue;
+    if (!overlapsWindow(span, request)) continue;
     lines.chunks++;
     const from = maxBigInt(input.neededFrom ?? span.minTime, request.from);
     const through = minBigInt(span.maxTime + 1n, request.through);
