@@ -16,6 +16,7 @@ import { snappyEncodeBlock } from "../../lib/compress/snappy.ts";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
 import { SimDisk } from "../../sim/disk.ts";
 import { Random } from "../../sim/random.ts";
+import { AcknowledgedFile } from "./acknowledged.ts";
 import { writeCheckpoint } from "./checkpoint.ts";
 import { frameRecord, padPage } from "./frame.ts";
 import { PAGE_SIZE, SNAPPY_FLAG, ZSTD_FLAG } from "./layout.ts";
@@ -351,4 +352,21 @@ test("a page that the disk cannot read costs only the records that touch it", as
   assert.equal(found, "04567");
   const what = "the disk cannot read it";
   assert.deepEqual(damage[0], { kind: "corrupt", segment: "00000000", offset: PAGE_SIZE, what });
+});
+
+test("an undecodable record is a loss only if it was acknowledged", async () => {
+  for (const isAcknowledged of [false, true]) {
+    const disk = new SimDisk();
+    const out = new ByteWriter();
+    const firstEnd = frameRecord(out, 0, encodeRecord("a"));
+    // A write that is torn after its type byte leaves zeros, which are a valid empty record.
+    out.u8(1);
+    out.zeros(6);
+    await (await disk.append("00000000")).write(out.view());
+    const acknowledged = await AcknowledgedFile.create(disk, 0);
+    await acknowledged.add(isAcknowledged ? out.size : firstEnd, 1);
+    await acknowledged.close();
+    const { records, corrupt, torn } = await replay(disk, () => {});
+    assert.deepEqual([records, corrupt, torn], isAcknowledged ? [1, 1, 0] : [1, 0, 1]);
+  }
 });

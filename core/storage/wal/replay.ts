@@ -197,7 +197,8 @@ class Replay {
     const size = this.#sizes.get(path) ?? 0;
     const { signal, onProgress } = this.#options;
     const visitor = {
-      record: (raw: RawRecord) => this.#visitRecord(raw, path),
+      record: (raw: RawRecord): void | Promise<void> =>
+        this.#visitRecord(raw, path, visitor.damage),
       damage: (damage: Omit<Damage, "segment">) => {
         let { kind } = damage;
         if (acknowledged) kind = damage.offset < acknowledged.bytes ? "corrupt" : "torn";
@@ -228,13 +229,18 @@ class Replay {
     };
   }
 
-  #visitRecord(raw: RawRecord, segment: string): void | Promise<void> {
+  #visitRecord(
+    raw: RawRecord,
+    segment: string,
+    report: (damage: Omit<Damage, "segment">) => void,
+  ): void | Promise<void> {
     let record: WalRecord;
     try {
       record = decodeRecord(decompressRecord(raw));
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
-      this.#reportDamage({ kind: "corrupt", segment, offset: raw.offset, what: error.message });
+      // Zeros after a torn header have the checksum of an empty record.
+      report({ kind: "corrupt", offset: raw.offset, what: error.message });
       return;
     }
     this.#records++;
