@@ -7,7 +7,8 @@ import { useSources } from "../../testing/three-sources.ts";
 import { QUERY_ARGS } from "./query-args.ts";
 import { SERVER_FLAGS } from "./query-flags.ts";
 
-const startMs = Math.floor(Date.now() / 1000) * 1000 - 600_000;
+// The lines fill one whole minute, because `--interval` starts anew at each full hour, as in Loki.
+const startMs = Math.floor(Date.now() / 60_000) * 60_000 - 600_000;
 const at = (second: number) => new Date(startMs + second * 1000).toISOString();
 const LINES = Array.from({ length: 60 }, (_, n) => {
   const line =
