@@ -143,6 +143,27 @@ test("missing, damaged and unreadable chunks are reported, and the rest is copie
   assert.deepEqual(await copy.chunkKeys(), [damaged, intact]);
 });
 
+test("a backup has the claim of a chunk that is uploaded between two pages of its listing", async () => {
+  const { env, copy, run } = await setUp();
+  const writer = env.openBucket("writer");
+  writer.uploadIndex = async () => {};
+  const lines = [{ timeMs: env.clock.nowMs(), line: "late" }];
+  const objects: ObjectStore = {
+    ...interrupt(env.objects, 0, async () => {}),
+    async *list(prefix) {
+      if (prefix !== "") return yield* env.objects.list(prefix);
+      // The tenant sorts after "lokits/", so the listing has passed the claims by then.
+      for await (const object of env.objects.list("")) if (object.key < "t") yield object;
+      await env.storeChunks([{ tenant: "t", labels: { app: "b" }, lines }], writer);
+      for await (const object of env.objects.list("")) if (object.key >= "t") yield object;
+    },
+  };
+  assert.equal((await run({ objects })).unindexed, 1);
+  await copy.clock.advance(2 * HOUR_MS);
+  await runPass(copy.passOptions());
+  assert.ok((await copy.indexedLines()).some((line) => line.endsWith("late")));
+});
+
 test("marked chunks whose index is lost are copied", async () => {
   const { env, copy, run, compact } = await setUp();
   await compact(HOUR_MS);

@@ -10,6 +10,7 @@ import { UNFINISHED_BACKUP_KEY } from "../repair/verify.ts";
 import { IDENTITY_PREFIX } from "../store/identity.ts";
 import { openIndexFile } from "../store/index/stored-index.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
+import { CLAIMS_PREFIX } from "../store/upload-claims.ts";
 import {
   crossesMidnight,
   isBoltKey,
@@ -105,11 +106,14 @@ export class StoreCopy {
       throw new BadRequest(`the index is in ${folder}: pass a --config.file with that path_prefix`);
   }
 
-  /** Runs steps 1 to 3. */
   async copyData(): Promise<void> {
     for (const { kind, key, what } of this.#options.earlierFindings ?? [])
       await this.report(kind, key, what);
     await this.#copyObjects(this.#listOtherObjects());
+    // A claim lasts from before a chunk's upload until after that of its index. So if claims are
+    // read after the chunks are listed and before the index is, one of the two names each chunk.
+    if (this.#writer.selectsObject(CLAIMS_PREFIX))
+      await this.#copyObjects(await listKeys(this.#options.objects, CLAIMS_PREFIX));
     for (const { store, prefix } of this.#options.indexes) {
       const tables = (await store.folders(prefix)).folders.filter(
         (name) => tableNumber(name) !== undefined,
@@ -136,7 +140,7 @@ export class StoreCopy {
     });
   }
 
-  /** Yields the keys of step 1, and notes the chunks. */
+  /** Yields the keys of the objects that may be copied in any order, and notes the chunks. */
   async *#listOtherObjects(): AsyncGenerator<string> {
     const { objects, indexes, signal } = this.#options;
     for await (const { key, size, modifiedMs = 0 } of objects.list("", signal && { signal })) {
@@ -149,6 +153,7 @@ export class StoreCopy {
         this.#naming = Math.max(0, detectNaming(chunk));
       } else if (
         !key.startsWith(IDENTITY_PREFIX) &&
+        !key.startsWith(CLAIMS_PREFIX) &&
         !indexes.some(({ prefix }) => isTableFile(prefix, key))
       ) {
         yield key;

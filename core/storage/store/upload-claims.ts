@@ -11,7 +11,7 @@ import type { ChunkName } from "../chunk/keys.ts";
 import { isObjectRefused } from "../objstore/failure.ts";
 import { listKeys } from "./objects/list-keys.ts";
 
-const CLAIMS_PREFIX = "lokits/uploads/";
+export const CLAIMS_PREFIX = "lokits/uploads/";
 const CONCURRENT_DELETES = 16;
 
 /** The store and the key prefix of an index. */
