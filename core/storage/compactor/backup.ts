@@ -57,6 +57,9 @@ const OMITTED_PREFIXES = [
   ORPHAN_SCANS_PREFIX,
 ];
 
+/** The time within which a store is expected to list a claim. */
+const CLAIM_LISTING_MS = 60_000;
+
 /** The target must be empty, or hold an unfinished backup of the same source. */
 export async function backUp(options: BackupOptions): Promise<BackupReport> {
   return await new Backup(options).run();
@@ -69,9 +72,11 @@ class Backup implements CopyWriter {
   readonly #copied = new ChunkRefTable();
   readonly #spanning = new SpanningChunks();
   readonly #counts = { unindexed: 0, indexFiles: 0, bytes: 0 };
+  readonly #startedMs: number;
 
   constructor(options: BackupOptions) {
     this.#options = options;
+    this.#startedMs = options.clock.nowMs();
     this.#copy = new StoreCopy(options, this);
   }
 
@@ -95,8 +100,12 @@ class Backup implements CopyWriter {
     return true;
   }
 
-  async selectsOrphan(): Promise<boolean> {
-    return true;
+  /**
+   * A store may list a new chunk before its claim. Without the claim, a restored compactor would take
+   * the chunk for another program's, so it is treated like one that was uploaded after the listing.
+   */
+  async selectsOrphan(modifiedMs: number, isClaimed: boolean): Promise<boolean> {
+    return isClaimed || modifiedMs < this.#startedMs - CLAIM_LISTING_MS;
   }
 
   beginTable(): (name: ChunkName) => boolean {

@@ -26,7 +26,6 @@ import { openChunk } from "../repair/open-chunk.ts";
 import { reencode } from "../repair/reencode.ts";
 import { ChunkRefTable } from "../repair/ref-table.ts";
 import { prepareStrayChunk } from "../repair/stray-chunk.ts";
-import { readClaims } from "../store/upload-claims.ts";
 import { appliesToMark } from "./evidence.ts";
 import { findForeignIndex } from "./foreign-index.ts";
 import { DEFAULTS_KEY, RETENTION_POLICY_KEY } from "./keys.ts";
@@ -137,7 +136,6 @@ class Migration implements CopyWriter {
   #oldestOrphanMs: number | undefined;
   #skipped = 0;
   #hasRuleConflict = false;
-  #isClaimed: (name: ChunkName) => boolean = () => false;
 
   constructor(options: MigrateOptions, requests: readonly DeleteRequest[]) {
     // Without digests, a checkpoint does not show that its units are complete.
@@ -157,7 +155,6 @@ class Migration implements CopyWriter {
         throw new Corrupt(`a delete request of ${tenant} cannot be applied: ${problems[0]}`);
     try {
       await this.#copy.checkSource();
-      this.#isClaimed = await readClaims(this.#options.indexes);
       await this.#copy.copyData();
       await this.#copy.copyIdentity();
     } catch (error) {
@@ -185,14 +182,14 @@ class Migration implements CopyWriter {
     return isSelected(name, this.#options);
   }
 
-  async selectsOrphan(name: ChunkName, modifiedMs: number): Promise<boolean> {
+  async selectsOrphan(modifiedMs: number, isClaimed: boolean): Promise<boolean> {
     const options = this.#options;
     this.#oldestOrphanMs ??=
       options.ignoresOrphans || (await findForeignIndex(options)) !== undefined
         ? Infinity
         : await findTakeoverMs({ ...options, dryRun: true });
     // An unclaimed chunk may be another program's. If it is ours, its lines are indexed or in a WAL.
-    const isOwn = modifiedMs >= this.#oldestOrphanMs && this.#isClaimed(name);
+    const isOwn = modifiedMs >= this.#oldestOrphanMs && isClaimed;
     if (!isOwn) this.#skipped++;
     return isOwn;
   }

@@ -12,7 +12,7 @@ import { rebuildIndex } from "../repair/rebuild.ts";
 import { bucketStats } from "../repair/stats.ts";
 import { IDENTITY_PREFIX } from "../store/identity.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
-import { UploadClaims } from "../store/upload-claims.ts";
+import { CLAIMS_PREFIX, UploadClaims } from "../store/upload-claims.ts";
 import { type BackupOptions, backUp } from "./backup.ts";
 import { type MigrateOptions, type MigrateState, migrateBucket } from "./migrate.ts";
 import { createSweepOptions, runCompaction, runPass } from "./pass.ts";
@@ -143,25 +143,48 @@ test("missing, damaged and unreadable chunks are reported, and the rest is copie
   assert.deepEqual(await copy.chunkKeys(), [damaged, intact]);
 });
 
-test("a backup has the claim of a chunk that is uploaded between two pages of its listing", async () => {
-  const { env, copy, run } = await setUp();
+for (const tool of ["run", "migrate"] as const) {
+  const name = tool === "run" ? "backup" : "migration";
+
+  test(`a ${name} keeps a chunk that is uploaded between two pages of its listing`, async () => {
+    const { env, copy, ...tools } = await setUp();
+    const writer = env.openBucket("writer");
+    writer.uploadIndex = async () => {};
+    const lines = [{ timeMs: env.clock.nowMs(), line: "late" }];
+    const objects: ObjectStore = {
+      ...interrupt(env.objects, 0, async () => {}),
+      async *list(prefix) {
+        if (prefix !== "") return yield* env.objects.list(prefix);
+        // The tenant sorts after "lokits/", so the listing has passed the claims by then.
+        for await (const object of env.objects.list("")) if (object.key < "t") yield object;
+        await env.storeChunks([{ tenant: "t", labels: { app: "b" }, lines }], writer);
+        for await (const object of env.objects.list("")) if (object.key >= "t") yield object;
+      },
+    };
+    assert.equal((await tools[tool]({ objects })).unindexed, 1);
+    await copy.clock.advance(2 * HOUR_MS);
+    await runPass(copy.passOptions());
+    assert.ok((await copy.indexedLines()).some((line) => line.endsWith("late")));
+  });
+}
+
+test("a backup takes an unindexed chunk only once its claim has had time to be listed", async () => {
+  const { env, run } = await setUp();
   const writer = env.openBucket("writer");
   writer.uploadIndex = async () => {};
   const lines = [{ timeMs: env.clock.nowMs(), line: "late" }];
+  await env.storeChunks([{ tenant: "t", labels: { app: "b" }, lines }], writer);
   const objects: ObjectStore = {
     ...interrupt(env.objects, 0, async () => {}),
     async *list(prefix) {
-      if (prefix !== "") return yield* env.objects.list(prefix);
-      // The tenant sorts after "lokits/", so the listing has passed the claims by then.
-      for await (const object of env.objects.list("")) if (object.key < "t") yield object;
-      await env.storeChunks([{ tenant: "t", labels: { app: "b" }, lines }], writer);
-      for await (const object of env.objects.list("")) if (object.key >= "t") yield object;
+      for await (const object of env.objects.list(prefix))
+        if (!object.key.startsWith(CLAIMS_PREFIX)) yield object;
     },
   };
-  assert.equal((await run({ objects })).unindexed, 1);
-  await copy.clock.advance(2 * HOUR_MS);
-  await runPass(copy.passOptions());
-  assert.ok((await copy.indexedLines()).some((line) => line.endsWith("late")));
+  assert.equal((await run({ objects })).unindexed, 0);
+  await env.clock.advance(HOUR_MS);
+  const target = new CompactorTestEnv({ nowMs: env.clock.nowMs() }).objects;
+  assert.equal((await run({ objects, target })).unindexed, 1);
 });
 
 test("marked chunks whose index is lost are copied", async () => {

@@ -10,7 +10,7 @@ import { UNFINISHED_BACKUP_KEY } from "../repair/verify.ts";
 import { IDENTITY_PREFIX } from "../store/identity.ts";
 import { openIndexFile } from "../store/index/stored-index.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
-import { CLAIMS_PREFIX } from "../store/upload-claims.ts";
+import { CLAIMS_PREFIX, readClaims } from "../store/upload-claims.ts";
 import {
   crossesMidnight,
   isBoltKey,
@@ -54,7 +54,7 @@ export interface CopyWriter {
   selectsObject(key: string): boolean;
   selectsChunk(name: ChunkName): boolean;
   /** Whether to copy a selected chunk that is neither indexed nor marked. */
-  selectsOrphan(name: ChunkName, modifiedMs: number): Promise<boolean>;
+  selectsOrphan(modifiedMs: number, isClaimed: boolean): Promise<boolean>;
   /** Called for each attempt to copy a table. Returns whether a chunk is in the target already. */
   beginTable(table: SourceTable): (name: ChunkName) => boolean;
   putObject(key: string, bytes: Uint8Array): Promise<void>;
@@ -85,6 +85,7 @@ export class StoreCopy {
   readonly #reported = new Set<string>();
   /** The form of the last chunk name seen, which is tried first. */
   #naming = 0;
+  #isClaimed: (name: ChunkName) => boolean = () => false;
 
   constructor(options: CopyOptions, writer: CopyWriter) {
     this.#options = options;
@@ -112,6 +113,7 @@ export class StoreCopy {
     await this.#copyObjects(this.#listOtherObjects());
     // A claim lasts from before a chunk's upload until after that of its index. So if claims are
     // read after the chunks are listed and before the index is, one of the two names each chunk.
+    this.#isClaimed = await readClaims(this.#options.indexes);
     if (this.#writer.selectsObject(CLAIMS_PREFIX))
       await this.#copyObjects(await listKeys(this.#options.objects, CLAIMS_PREFIX));
     for (const { store, prefix } of this.#options.indexes) {
@@ -274,7 +276,7 @@ export class StoreCopy {
         if (
           isLeftOver(name) &&
           marked.find(name) === undefined &&
-          (await writer.selectsOrphan(name, this.#modifiedMs[row]!))
+          (await writer.selectsOrphan(this.#modifiedMs[row]!, this.#isClaimed(name)))
         )
           orphans.push(name);
       }
