@@ -9,7 +9,7 @@ import { findDifference, type QueryOutcome } from "./differential/results.ts";
 import { runDifferential } from "./differential/run.ts";
 
 /**
- * A setup is one way to store and query the data. These start quickly; `.ci/run` also runs those
+ * A setup is one way to store and query the data. These start quickly; `.ci/run all` also runs those
  * that must prepare their own bucket.
  */
 const SETUPS = ["indexed", "threads", "unflushed", "damaged", "cluster", "frontend", "library"];
