@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createLabels } from "../../lib/labels/labels.ts";
-import { StoreUnreachable } from "../../model/errors.ts";
+import { StoreUnreachable, Unavailable } from "../../model/errors.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { literalTenant } from "../../model/tenant.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
@@ -185,6 +185,20 @@ test("a backup takes an unindexed chunk only once its claim has had time to be l
   await env.clock.advance(HOUR_MS);
   const target = new CompactorTestEnv({ nowMs: env.clock.nowMs() }).objects;
   assert.equal((await run({ objects, target })).unindexed, 1);
+});
+
+test("a backup reports a claim that the store refuses, and copies the rest", async () => {
+  const { env, copy, findings, run } = await setUp();
+  const key = `${CLAIMS_PREFIX}refused`;
+  await env.objects.put(key, new Uint8Array(1));
+  const objects: ObjectStore = {
+    ...interrupt(env.objects, 0, async () => {}),
+    get: (name) =>
+      name === key ? Promise.reject(new Unavailable("denied")) : env.objects.get(name),
+  };
+  await run({ objects });
+  assert.deepEqual(findings, [{ kind: "damaged", key, what: "left out: denied" }]);
+  assert.deepEqual(await copy.chunkKeys(), await env.chunkKeys());
 });
 
 test("marked chunks whose index is lost are copied", async () => {

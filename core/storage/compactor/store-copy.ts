@@ -113,9 +113,11 @@ export class StoreCopy {
     await this.#copyObjects(this.#listOtherObjects());
     // A claim lasts from before a chunk's upload until after that of its index. So if claims are
     // read after the chunks are listed and before the index is, one of the two names each chunk.
-    this.#isClaimed = await readClaims(this.#options.indexes);
-    if (this.#writer.selectsObject(CLAIMS_PREFIX))
-      await this.#copyObjects(await listKeys(this.#options.objects, CLAIMS_PREFIX));
+    const copiesClaims = this.#writer.selectsObject(CLAIMS_PREFIX);
+    // A claim that belongs to the copy is reported if it is unreadable, like any other object.
+    const read = copiesClaims ? this.#read.bind(this) : undefined;
+    this.#isClaimed = await readClaims(this.#options.indexes, undefined, read);
+    if (copiesClaims) await this.#copyObjects(await listKeys(this.#options.objects, CLAIMS_PREFIX));
     for (const { store, prefix } of this.#options.indexes) {
       const tables = (await store.folders(prefix)).folders.filter(
         (name) => tableNumber(name) !== undefined,

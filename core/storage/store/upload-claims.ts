@@ -110,13 +110,14 @@ export class UploadClaims {
 export async function readClaims(
   indexes: readonly IndexPlace[],
   wanted?: readonly ChunkName[],
+  read = (store: ObjectStore, key: string): Promise<Uint8Array | undefined> => store.get(key),
 ): Promise<(chunk: ChunkName) => boolean> {
   const wantedNames = wanted && new Set(wanted.map(formatClaimedName));
   const claimed = new Set<unknown>();
   for (const { store, prefix } of indexes) {
     for (const key of await listKeys(store, CLAIMS_PREFIX)) {
       try {
-        const bytes = await store.get(key);
+        const bytes = await read(store, key);
         if (bytes === undefined) continue;
         const { index, chunks } = decodeVersionedJson(bytes);
         if (index !== prefix || !Array.isArray(chunks)) continue;
