@@ -27,9 +27,9 @@ let shouldCollect = false;
 const taskDeps = { ...runtime, collect: () => void (shouldCollect = true) };
 
 applyFastPathVariable();
-serveTasks(async (task: QueryTask, signal): Promise<ThreadResult> => {
+serveTasks(async (task: QueryTask, signal, read): Promise<ThreadResult> => {
   try {
-    const result = await runTask(task, taskDeps, signal);
+    const result = await runTask(task, taskDeps, signal, read);
     return { ...result, fastPathUses: takeFastPathUses() };
   } finally {
     if (task.kind === "text") bytesSinceGc += task.lineBytes;

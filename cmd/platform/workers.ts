@@ -35,8 +35,8 @@ export function queryWorkers(deps: TaskDeps): TaskWorkers {
       })
     : undefined;
   if (threads === undefined || threads.maxThreads === 1) return { maxThreads: 1, run: runInline };
-  const run: TaskWorkers["run"] = async (task, signal) => {
-    const { fastPathUses, ...result } = await threads.run(task, signal);
+  const run: TaskWorkers["run"] = async (task, signal, read) => {
+    const { fastPathUses, ...result } = await threads.run(task, signal, read);
     addFastPathUses({ ...fastPathUses, workerThreads: 1 });
     return result;
   };
@@ -60,6 +60,11 @@ export function startOnDemand(
   let threadsStarted = false;
   return {
     maxThreads: threads.maxThreads,
+    findThreads(lineBytes) {
+      if (lineBytes <= startBytes || !FAST_PATHS.workerThreads.isEnabled) return undefined;
+      threadsStarted = true;
+      return threads;
+    },
     run: (task, signal = NEVER_ABORTED) => {
       if (
         task.lineBytes < FAST_PATHS.workerThreads.thresholds.minTaskBytes ||

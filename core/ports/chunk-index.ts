@@ -62,7 +62,9 @@ export interface IndexedChunk extends IndexedRows {
 export interface RowGroup {
   readonly rows: number;
   /** A stored group's position among those of its segment, which all processes number alike. */
-  readonly place?: { readonly segment: number; readonly index: number; readonly count: number };
+  readonly place?:
+    | { readonly segment: number; readonly index: number; readonly count: number }
+    | undefined;
   timestamps(access: IndexAccess): Promise<Timestamps>;
   /** Returns the length of each line in bytes. */
   lengths(access: IndexAccess): Promise<Codes>;

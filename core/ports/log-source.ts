@@ -267,6 +267,8 @@ export interface IndexedGroup extends Readonly<MsBounds>, Pick<IndexedRows, "min
   /** The frames of the part that it covers, both inclusive. */
   readonly firstFrame: number;
   readonly lastFrame: number;
+  /** Where the stored form of `listRuns` is, in the file that begins with the group's segment. */
+  readonly runTable: { readonly offset: number; readonly size: number; readonly runs: number };
   /** Rejects like the methods of the group. */
   listRuns(access: IndexAccess): Promise<RunTable>;
 }

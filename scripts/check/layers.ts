@@ -23,7 +23,7 @@ const ORDER: Readonly<Record<string, string>> = {
   "core/ingest": "codec recent < ingester < distributor < inbox",
   "core/query": "engine < frontend < scheduler remote",
   "core/query/engine":
-    "cursor.ts multi-tenant.ts plan < limits runtime < operators < files spans < exchange < scan < lines < analysis+metadata+*.ts",
+    "cursor.ts multi-tenant.ts plan < limits runtime < operators < files spans < groups < exchange < scan < lines < analysis+metadata+*.ts",
   "core/server": "auth telemetry < http < routes grpc settings lifecycle < roles",
   cmd: "platform < terminal ui < stores client < server < agent edge query < cli library",
   "cmd/ui": "styles < text+state < view+lazy < main.tsx build.ts",

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { LimitExceeded, Unavailable } from "../../../core/model/errors.ts";
+import { Corrupt, LimitExceeded, Unavailable } from "../../../core/model/errors.ts";
 import type { SumTask } from "./testing/adding-thread.ts";
 import { ThreadPool } from "./thread-pool.ts";
 
@@ -30,6 +30,18 @@ test("a task's error keeps its class and fields", async () => {
     assert.equal(error.limit, "max_sum");
     return true;
   });
+});
+
+test("a task gets the bytes that it asks for, or the error of the read", async () => {
+  const task = { numbers: sharedNumbers, behaviour: "read" } as const;
+  const input = Uint8Array.of(10, 20, 30, 40);
+  const read = async (_: number, offset: number, length: number) =>
+    input.subarray(offset, offset + length);
+  assert.equal(await threads.run(task, undefined, read), 50);
+  assert.equal(input.length, 4);
+  const fail = () => Promise.reject(new Corrupt("it is cut off"));
+  await assert.rejects(threads.run(task, undefined, fail), Corrupt);
+  await assert.rejects(threads.run(task), Unavailable);
 });
 
 test("a thread that exits fails its task and is replaced", async () => {

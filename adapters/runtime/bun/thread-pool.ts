@@ -12,11 +12,20 @@ import {
   serializeError,
 } from "../../../core/model/serialized-error.ts";
 import type { Job, WorkClass } from "../../../core/ports/clock.ts";
-import type { TaskHandler, Workers } from "../../../core/ports/workers.ts";
+import type { ReadInput, TaskHandler, Workers } from "../../../core/ports/workers.ts";
 
-/** A message to a worker: either a task to run, or the ID of a cancelled task. */
+/** A message to a worker: a task to run, the ID of a cancelled task, or the reply to a read. */
 type Request<Task> =
-  { readonly id: number; readonly task: Task } | { readonly cancelledId: number };
+  | { readonly id: number; readonly task: Task }
+  | { readonly cancelledId: number }
+  | { readonly readReply: Reply<Uint8Array> };
+
+/** A task's request for bytes. Each thread numbers its reads. */
+interface ReadRequest {
+  readonly id: number;
+  readonly taskId: number;
+  readonly range: Parameters<ReadInput>;
+}
 
 type Reply<Result> =
   | { readonly id: number; readonly result: Result }
@@ -30,6 +39,7 @@ interface PendingTask<Task, Result> {
   readonly id: number;
   readonly task: Task;
   readonly job: Job;
+  readonly read: ReadInput | undefined;
   done(result: Result): void;
   failed(error: unknown): void;
 }
@@ -112,7 +122,7 @@ export class ThreadPool<Task, Result> implements Workers<Task, Result> {
     this.maxThreads = maxThreads;
   }
 
-  run(task: Task, signal?: AbortSignal): Promise<Result> {
+  run(task: Task, signal?: AbortSignal, read?: ReadInput): Promise<Result> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
       const id = ++this.#lastId;
@@ -128,6 +138,7 @@ export class ThreadPool<Task, Result> implements Workers<Task, Result> {
         id,
         task,
         job,
+        read,
         done: (result) => {
           cleanup();
           resolve(result);
@@ -175,8 +186,10 @@ export class ThreadPool<Task, Result> implements Workers<Task, Result> {
     const started = new Worker(this.#program, { workerData });
     const thread: Thread<Task, Result> = { worker: started, call: undefined, startedMs: 0 };
     const { worker } = thread;
-    worker.on("message", (reply: Reply<Result>) => {
+    worker.on("message", (reply: Reply<Result> | ReadRequest) => {
       const { call } = thread;
+      if ("range" in reply)
+        return void answerRead(worker, reply, call?.id === reply.taskId ? call.read : undefined);
       thread.call = undefined;
       worker.unref();
       if (call !== undefined) call.job.serviceMs += performance.now() - thread.startedMs;
@@ -205,6 +218,18 @@ export class ThreadPool<Task, Result> implements Workers<Task, Result> {
   }
 }
 
+async function answerRead(worker: Worker, { id, range }: ReadRequest, read: ReadInput | undefined) {
+  try {
+    if (read === undefined) throw new Unavailable("the task has ended, or has no inputs");
+    // The bytes may be a view of a buffer that is still in use.
+    const result = new Uint8Array(await read(...range));
+    worker.postMessage({ readReply: { id, result } } satisfies Request<never>, [result.buffer]);
+  } catch (error) {
+    const readReply = { id, error: serializeError(error) };
+    worker.postMessage({ readReply } satisfies Request<never>);
+  }
+}
+
 const MAX_NICENESS = 19;
 
 /** The worker's main loop, which runs one task at a time. */
@@ -217,7 +242,23 @@ export function serveTasks<Task, Result>(
   if (niceness > 0 && platform() === "linux")
     setPriority(0, Math.min(MAX_NICENESS, getPriority(0) + niceness));
   let current: { id: number; controller: AbortController } | undefined;
+  const reads = new Map<number, PromiseWithResolvers<Uint8Array>>();
+  let lastReadId = 0;
+  const requestRead = (taskId: number, ...range: Parameters<ReadInput>) => {
+    const pending = Promise.withResolvers<Uint8Array>();
+    reads.set(++lastReadId, pending);
+    parentPort!.postMessage({ id: lastReadId, taskId, range } satisfies ReadRequest);
+    return pending.promise;
+  };
   parentPort!.on("message", async (request: Request<Task>) => {
+    if ("readReply" in request) {
+      const { readReply } = request;
+      const { resolve, reject } = reads.get(readReply.id)!;
+      reads.delete(readReply.id);
+      if ("error" in readReply) reject(deserializeError(readReply.error));
+      else resolve(readReply.result);
+      return;
+    }
     if ("cancelledId" in request) {
       // The caller cancelled the task.
       if (current?.id === request.cancelledId) current.controller.abort(new Error("cancelled"));
@@ -226,7 +267,8 @@ export function serveTasks<Task, Result>(
     const { id, task } = request;
     const controller = new AbortController();
     current = { id, controller };
-    const reply: Reply<Result> = await doTask(task, controller.signal).then(
+    const read: ReadInput = (input, offset, length) => requestRead(id, input, offset, length);
+    const reply: Reply<Result> = await doTask(task, controller.signal, read).then(
       (result) => ({ id, result }),
       (error) => ({ id, error: serializeError(error) }),
     );

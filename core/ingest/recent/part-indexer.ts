@@ -21,9 +21,9 @@ import {
 import {
   type BuiltPartIndex,
   buildPartIndex,
-  decodeRunTable,
   type OffloadIndexing,
 } from "../../storage/part/part-index.ts";
+import { decodeRunTable } from "../../storage/part/run-table.ts";
 import type { ReadRange } from "../../storage/part/section.ts";
 import { openSegment } from "../../storage/segment/reader.ts";
 import { advanceExtension } from "./extend-indexes.ts";
@@ -304,8 +304,13 @@ export class PartIndexer {
     const segment = await openSegment({ ...source, ...options }, { stats: newScanStats() });
     const groups = new Map<string, IndexedGroup[]>();
     for (const [number, { tenant, table, runCount, ...bounds }] of layout.groups.entries()) {
+      const runTable = {
+        offset: size + table.start,
+        size: table.end - table.start,
+        runs: runCount,
+      };
       const load = async () => {
-        const stored = await read(size + table.start, table.end - table.start);
+        const stored = await read(runTable.offset, runTable.size);
         return { value: decodeRunTable(stored, runCount), bytes: 16 * runCount };
       };
       groups
@@ -316,6 +321,7 @@ export class PartIndexer {
           maxTime: msToNs(bounds.lastMs),
           part: part.number,
           group: segment.groups[number]!,
+          runTable,
           listRuns: (access) => segment.sections.loadCached(`runs ${number}`, access, load),
         });
     }

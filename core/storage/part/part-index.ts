@@ -3,12 +3,11 @@
  * frames, followed by a table for each group that says which chunk each of its rows belongs to.
  */
 
-import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { toLanes, toMsCeil } from "../../lib/bytes/timestamp-lanes.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block } from "../../model/block.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import type { MsBounds, RunTable } from "../../ports/log-source.ts";
+import type { MsBounds } from "../../ports/log-source.ts";
 import { SegmentBuilder } from "../segment/builder.ts";
 import type { DecodedChunk } from "../segment/group-builder.ts";
 import type { Pause } from "../segment/line-parser.ts";
@@ -92,21 +91,6 @@ export async function buildPartIndex(
   for (const [number, group] of groups.entries())
     group.table = writeSection(out, tables[number]!.view());
   return { segment, footerSize, tables: out.take(), groups };
-}
-
-/** Throws Corrupt. */
-export function decodeRunTable(stored: Uint8Array, runCount: number): RunTable {
-  const cursor = new ByteCursor(decodeSection(stored));
-  const keys = new Float64Array(runCount);
-  const firstRows = new Uint32Array(runCount + 1);
-  const frames = new Uint32Array(runCount);
-  for (let run = 0, key = 0; run < runCount; run++) {
-    key += cursor.uvarint();
-    keys[run] = key;
-    firstRows[run + 1] = firstRows[run]! + cursor.uvarint();
-    frames[run] = cursor.uvarint();
-  }
-  return { keys, firstRows, frames };
 }
 
 export function describeRows(block: Block): DecodedChunk & { readonly bounds: MsBounds } {

@@ -16,8 +16,8 @@ import { decodeRecord } from "../wal/record.ts";
 import { beginRowsRecord, endRowsRecord, readDeclarations } from "../wal/rows-record.ts";
 import { decodeRuns, RunCursor, writeRun } from "../wal/runs.ts";
 import { readDirectory, readShares } from "./directory.ts";
-import { decodeRunTable } from "./part-index.ts";
 import { PartWriter } from "./part-writer.ts";
+import { decodeRunTable } from "./run-table.ts";
 import { decodeSection, type Extent, writeSection } from "./section.ts";
 
 function drawChunks(random: Random, maxLineBytes: number) {

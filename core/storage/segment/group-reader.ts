@@ -28,7 +28,7 @@ import { ChunkRecords } from "./chunk-records.ts";
 import { decodeColumn, expandColumn, rowsWithValue, unknownColumn } from "./column.ts";
 import { decodeDigests } from "./digests.ts";
 import type { GroupEntry, MetadataEntry } from "./footer.ts";
-import type { IdIndex } from "./id-index.ts";
+import type { IdIndex, IdLayout } from "./id-index.ts";
 import { hasLongId } from "./id-keys.ts";
 import { union } from "./row-set.ts";
 import type { SectionReader } from "./section-reader.ts";
@@ -40,7 +40,7 @@ type GroupPlace = NonNullable<RowGroup["place"]>;
 
 export class GroupReader implements RowGroup {
   readonly rows: number;
-  readonly place: GroupPlace;
+  readonly place: GroupPlace | undefined;
   readonly #entry: GroupEntry;
   readonly #sections: SectionReader;
   readonly #idIndex: IdIndex;
@@ -48,7 +48,7 @@ export class GroupReader implements RowGroup {
   readonly #termIndex: TermIndex;
   #metadataByName: Map<string, MetadataEntry[]> | undefined;
 
-  constructor(entry: GroupEntry, sections: SectionReader, ids: IdIndex, place: GroupPlace) {
+  constructor(entry: GroupEntry, sections: SectionReader, ids: IdIndex, place?: GroupPlace) {
     this.place = place;
     this.rows = entry.rows;
     this.#entry = entry;
@@ -58,6 +58,11 @@ export class GroupReader implements RowGroup {
     this.#termIndex = new TermIndex(this.#postings, (literal, access) =>
       ids.searchLines(entry, literal, access),
     );
+  }
+
+  /** Returns what another thread needs to open the group. */
+  describe(): { entry: GroupEntry; sections: SectionReader; ids: IdLayout } {
+    return { entry: this.#entry, sections: this.#sections, ids: this.#idIndex.layout };
   }
 
   timestamps(access: IndexAccess): Promise<Timestamps> {

@@ -16,13 +16,21 @@ import { findBlocks } from "./id-pages.ts";
 import { addRange, intersect, newBitmap } from "./row-set.ts";
 import type { SectionReader } from "./section-reader.ts";
 
+/** The part of a footer that the index needs. */
+export type IdLayout = Pick<Footer, "directory" | "blockRows" | "coverage">;
+
 export class IdIndex {
-  readonly #footer: Footer;
+  readonly #footer: IdLayout;
   readonly #sections: SectionReader;
 
-  constructor(footer: Footer, sections: SectionReader) {
+  constructor(footer: IdLayout, sections: SectionReader) {
     this.#footer = footer;
     this.#sections = sections;
+  }
+
+  get layout(): IdLayout {
+    const { directory, blockRows, coverage } = this.#footer;
+    return { directory, blockRows, coverage };
   }
 
   /** Whether metadata pairs with a long ID have a key even where their column stores them. */

@@ -48,13 +48,13 @@ interface PendingRead {
 }
 
 export class SectionReader {
-  readonly #source: SegmentSource;
-  readonly #offsets: Uint32Array;
+  readonly source: SegmentSource;
+  readonly offsets: Uint32Array;
   #batch: PendingRead[] = [];
 
   constructor(source: SegmentSource, offsets: Uint32Array) {
-    this.#source = source;
-    this.#offsets = offsets;
+    this.source = source;
+    this.offsets = offsets;
   }
 
   /**
@@ -67,7 +67,7 @@ export class SectionReader {
     load: () => Promise<Sized<T>>,
   ): Promise<T> {
     if (access.signal?.aborted) return Promise.reject(access.signal.reason);
-    const { cache, id } = this.#source;
+    const { cache, id } = this.source;
     const key = `${id}#${name}`;
     const hit = cache?.get(key) as T | undefined;
     if (hit !== undefined) {
@@ -97,21 +97,21 @@ export class SectionReader {
     return this.loadCached(section, access, async () => {
       const stored = await this.#read(section, access);
       try {
-        return decode(await decodeParts(stored, this.#source.codecs));
+        return decode(await decodeParts(stored, this.source.codecs));
       } catch (error) {
-        throw this.#reportDamage(this.#offsets[section]!, error);
+        throw this.#reportDamage(this.offsets[section]!, error);
       }
     });
   }
 
   /** Checks every checksum, bypassing the cache. */
   async verify(access: IndexAccess): Promise<void> {
-    const count = this.#offsets.length - 1;
+    const count = this.offsets.length - 1;
     for (let section = 0; section < count;) {
       access.signal?.throwIfAborted();
-      const limit = this.#offsets[section]! + MAX_READ_BYTES;
+      const limit = this.offsets[section]! + MAX_READ_BYTES;
       const reads = [this.#read(section++, access)];
-      while (section < count && this.#offsets[section + 1]! <= limit)
+      while (section < count && this.offsets[section + 1]! <= limit)
         reads.push(this.#read(section++, access));
       await Promise.all(reads);
     }
@@ -119,9 +119,9 @@ export class SectionReader {
 
   /** Reads the uncompressed sections [first, end) with one request, bypassing the cache. */
   async readAll(first: number, end: number, access: IndexAccess): Promise<Uint8Array[]> {
-    const offsets = this.#offsets;
+    const offsets = this.offsets;
     const start = offsets[first]!;
-    const bytes = await readExactly(this.#source, start, offsets[end]! - start, access);
+    const bytes = await readExactly(this.source, start, offsets[end]! - start, access);
     return Array.from(offsets.subarray(first, end), (offset, index) => {
       try {
         return checkSection(bytes.subarray(offset - start, offsets[first + index + 1]! - start));
@@ -133,9 +133,9 @@ export class SectionReader {
 
   #read(section: number, access: IndexAccess): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
-      const start = this.#offsets[section]!;
-      const end = this.#offsets[section + 1]!;
-      if (!(start < end && end <= this.#source.size))
+      const start = this.offsets[section]!;
+      const end = this.offsets[section + 1]!;
+      if (!(start < end && end <= this.source.size))
         throw this.#reportDamage(start, "no such section");
       // The first read of a batch schedules it.
       if (this.#batch.push({ start, end, access, resolve, reject }) === 1) void this.#sendBatch();
@@ -146,7 +146,7 @@ export class SectionReader {
     for (let tick = 0; tick < BATCH_MICROTASKS; tick++) await undefined;
     const batch = this.#batch.sort((a, b) => a.start - b.start);
     this.#batch = [];
-    const maxGap = this.#source.maxGap ?? DEFAULT_MAX_GAP;
+    const maxGap = this.source.maxGap ?? DEFAULT_MAX_GAP;
     for (let first = 0, nextIndex = 1; nextIndex <= batch.length; nextIndex++) {
       const next = batch[nextIndex];
       const canCoalesce =
@@ -163,10 +163,10 @@ export class SectionReader {
     const { start, access } = requests[0]!;
     let bytes: Uint8Array;
     try {
-      bytes = await readExactly(this.#source, start, requests.at(-1)!.end - start, access);
+      bytes = await readExactly(this.source, start, requests.at(-1)!.end - start, access);
     } catch (error) {
       for (const request of requests) request.reject(error);
-      if (error instanceof Corrupt) this.#source.onDamage?.(error);
+      if (error instanceof Corrupt) this.source.onDamage?.(error);
       return;
     }
     for (const request of requests) {
@@ -179,8 +179,8 @@ export class SectionReader {
   }
 
   #reportDamage(offset: number, cause: unknown): Corrupt {
-    const error = createDamageError(this.#source, `section at ${offset}`, cause);
-    this.#source.onDamage?.(error);
+    const error = createDamageError(this.source, `section at ${offset}`, cause);
+    this.source.onDamage?.(error);
     return error;
   }
 }

@@ -32,6 +32,7 @@ const lines = (query: string): TestRequest => ({
 
 const COUNT = graph('sum(count_over_time({app=~"json|logfmt"} [30m]))');
 const BULK_COUNT = instant('sum(count_over_time({app="bulk"} [3h]))');
+const COUNT_ALL = instant('sum(count_over_time({app=~".+"} [3h]))');
 const CAPTURES = instant(
   'sum by (user) (count_over_time({app="access"} | regexp `- (?P<user>u\\d+) ` [3h]))',
 );
@@ -49,8 +50,10 @@ const PROBES: Record<FastPathName, readonly [setup: string, TestRequest]> = {
   chunkRuns: ["long-range", graph('sum(count_over_time({app="small"} [30m]))')],
   dayWindows: ["long-range", RARE_VALUE],
   timeWindows: ["memory-half-flushed", BULK_ERRORS],
-  streamPasses: ["passes", instant('sum(count_over_time({app=~".+"} [3h]))')],
+  streamPasses: ["passes", COUNT_ALL],
   indexThread: ["small-parts", COUNT],
+  wholeRuns: ["small-parts", COUNT_ALL],
+  indexTasks: ["small-parts", COUNT_ALL],
   parts: ["memory-cut", COUNT],
   narrowSelections: ["memory-cut", lines('{app="small", pod=~".*00"}')],
   blockReads: ["long-range", lines('{app="bulk"} |= "panic disk"')],
@@ -59,7 +62,7 @@ const PROBES: Record<FastPathName, readonly [setup: string, TestRequest]> = {
   replicaDigests: ["replicas", COUNT],
   snapshots: ["cluster", BULK_COUNT],
   pushdown: ["cluster", BULK_COUNT],
-  unlistedStreams: ["unlisted", instant('sum(count_over_time({app=~".+"} [3h]))')],
+  unlistedStreams: ["unlisted", COUNT_ALL],
   smallTenants: ["pods", BULK_COUNT],
   spread: ["pods", BULK_COUNT],
   smallQueries: ["frontend", ABSENT_ID],
@@ -96,7 +99,7 @@ export function getRequiredPaths(setup: string) {
     // A server starts no threads on a single core.
     (path) =>
       PROBES[path][0] === setup &&
-      (!/^(workerThreads|indexThread)$/.test(path) || availableParallelism() > 1),
+      (!/^(workerThreads|indexThread|indexTasks)$/.test(path) || availableParallelism() > 1),
   );
   return { paths, requests: [...new Set(paths.map((path) => PROBES[path][1]))] };
 }

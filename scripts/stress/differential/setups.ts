@@ -69,6 +69,7 @@ const AS_IN_A_FLEET = {
 };
 const WITH_WAL = { ingester: { ...KEEPS_CHUNKS.ingester, wal: { enabled: true } } };
 const SMALL_PARTS = "parts.bufferBytes=200000";
+const SMALL_INDEX_TASKS = "indexTasks.taskRows=2000,indexTasks.tasksAhead=0";
 const indexUsage = async ({ pruned, aggregated }: OptimizationCounts) => ({ pruned, aggregated });
 
 export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<QueryTarget>>> = {
@@ -148,9 +149,9 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     return queryOnce({ url });
   },
 
-  /** The same on the disk, and with an index for each part. */
+  /** The same on the disk, and with an index for each part, which other threads scan too. */
   async "small-parts"(testbed) {
-    const fastPaths = `${AS_IN_A_FLEET.fastPaths},${SMALL_PARTS}`;
+    const fastPaths = `${AS_IN_A_FLEET.fastPaths},${SMALL_PARTS},${SMALL_INDEX_TASKS}`;
     const { url } = await testbed.serve(testbed.createFolder(), WITH_WAL, { fastPaths });
     await pushInSlices(url, testbed.data.streams);
     await testbed.requestDeletions(url);

@@ -12,7 +12,7 @@ import type { DeleteRequest } from "../../../model/delete-request.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import type { Codecs } from "../../../ports/codecs.ts";
 import type { Span, StreamSpans } from "../../../ports/log-source.ts";
-import { inlineWorkers } from "../../../ports/workers.ts";
+import { inlineWorkers, type ReadInput } from "../../../ports/workers.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { copyRows } from "../../../storage/chunk/sort.ts";
 import { DeleteFilter } from "../../../storage/deletes/filter.ts";
@@ -32,6 +32,7 @@ import {
   type ScanWindow,
 } from "../spans/scan-order.ts";
 import { runExtractTask } from "./extract-task.ts";
+import { runIndexTask } from "./index-task.ts";
 import {
   type FilterResult,
   type FilterTask,
@@ -61,17 +62,23 @@ const GC_THRESHOLD_BYTES = 16 << 20;
 const ALWAYS_COPIED_BYTES = 256 << 10;
 
 /** Runs a task on the current thread. The result includes the task's own scan statistics. */
-export function runTask(task: QueryTask, deps: TaskDeps, signal: AbortSignal): Promise<TaskResult> {
+export function runTask(
+  task: QueryTask,
+  deps: TaskDeps,
+  signal: AbortSignal,
+  read?: ReadInput,
+): Promise<TaskResult> {
   // The caller has reserved the memory for reading the chunks.
   const context = { ...deps, stats: newScanStats(), signal, memory: unlimitedMemory() };
   if (task.kind === "text") return runTextTask(task, context);
+  if (task.kind === "index") return runIndexTask(task, context, read!);
   if (task.kind === "extract") return runExtractTask(task, context);
   return task.kind === "metric" ? runMetricTask(task, context) : runFilterTask(task, context);
 }
 
 /** Runs tasks on the calling thread. */
 export function inlineExchange(deps: TaskDeps): TaskWorkers {
-  return inlineWorkers((task, signal) => runTask(task, deps, signal));
+  return inlineWorkers((task, signal, read) => runTask(task, deps, signal, read));
 }
 
 async function runMetricTask(task: MetricTask, context: TaskContext): Promise<PartialResult> {

@@ -12,7 +12,7 @@ const MIN_SHARED_BYTES = 32 << 10;
 
 /** Returns the task with the large buffers of its in-memory blocks copied to shared memory. */
 export function toSharedTask(task: QueryTask): QueryTask {
-  if (task.kind === "text") return task;
+  if (task.kind === "text" || task.kind === "index") return task;
   const streams = task.streams.map((stream) => ({
     ...stream,
     spans: stream.spans.map(toSharedSpan),

@@ -9,17 +9,27 @@ import type { MemoryClaim } from "../../../lib/concurrency/memory-budget.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import type { Block, StreamId } from "../../../model/block.ts";
 import type { ScanStats } from "../../../model/stats.ts";
-import type { MemorySpan, SpanData } from "../../../ports/log-source.ts";
+import type { IndexedGroup, MemorySpan, SpanData } from "../../../ports/log-source.ts";
 import type { Workers } from "../../../ports/workers.ts";
+import type { SharedGroups } from "../../../storage/segment/shared-groups.ts";
+import type { GroupScan, OpenRows } from "../groups/whole-runs.ts";
 import type { PartialResult } from "../operators/partial-aggregate.ts";
+import type { PackedValueCounts } from "../operators/range/value-counts.ts";
 import type { PackedColumns } from "../operators/text/extracted-columns.ts";
 import type { ExtractionStep } from "../operators/text/extractor.ts";
-import type { MetricScan } from "../plan/physical.ts";
+import type { Consumer, MetricScan } from "../plan/physical.ts";
 import type { LiteralSet } from "../plan/predicate.ts";
 
-export type QueryTask = MetricTask | FilterTask | TextTask | ExtractTask;
-export type TaskResult = PartialResult | FilterResult | TextResult | ExtractResult;
-export type TaskWorkers = Workers<QueryTask, TaskResult>;
+export type QueryTask = MetricTask | FilterTask | TextTask | ExtractTask | IndexTask;
+export type TaskResult = PartialResult | FilterResult | TextResult | ExtractResult | IndexResult;
+
+export interface TaskWorkers extends Workers<QueryTask, TaskResult> {
+  /**
+   * Returns workers that never use the calling thread, if there are any and a scan that costs as much
+   * as this many bytes of lines is worth them.
+   */
+  findThreads?(lineBytes: number): Workers<QueryTask, TaskResult> | undefined;
+}
 
 /**
  * The target size of a task in bytes of log lines. At this size, the cost of sending it to a thread
@@ -128,4 +138,29 @@ export interface ExtractResult {
   /** For each span, whether all its rows could be read. */
   readonly isComplete: readonly boolean[];
   readonly stats: ScanStats;
+}
+
+/** What a scan of the index needs in order to aggregate into leaves of its own. */
+export interface IndexPlan {
+  readonly consumers: readonly Consumer[];
+  /** Undefined for a log query. */
+  readonly metric: Pick<MetricTask, "plan" | "maxMemoryBytes"> | undefined;
+  readonly claim: MemoryClaim;
+}
+
+/** Scans row groups of an ingester's parts. It reads their segments from the calling thread. */
+export interface IndexTask extends IndexPlan {
+  readonly kind: "index";
+  readonly groups: SharedGroups;
+  /** One element for each group. */
+  readonly scans: readonly (Omit<GroupScan, "source"> & Pick<IndexedGroup, "runTable">)[];
+  /** One stream of each class that the targets refer to. */
+  readonly classes: readonly StreamId[];
+  readonly lineBytes: number;
+}
+
+export interface IndexResult extends PartialResult {
+  /** One element for each group. */
+  readonly open: readonly OpenRows[];
+  readonly valueCounts: PackedValueCounts | undefined;
 }

@@ -21,6 +21,7 @@ import { createTaskFetcher, type Partition, partitionSpans } from "../exchange/p
 import { Pushdown } from "../exchange/pushdown.ts";
 import { type PeerQueriers, Spread } from "../exchange/spread.ts";
 import { type MetricTask, TASK_BYTES, type TaskWorkers } from "../exchange/tasks.ts";
+import { isIndexFailure } from "../groups/index-failure.ts";
 import {
   createLeafRuns,
   mergeResult,
@@ -44,7 +45,6 @@ import {
   widenToWholeMs,
 } from "../spans/scan-order.ts";
 import type { SpansInOrder } from "../spans/scan-ranges.ts";
-import { isIndexFailure } from "./index-failure.ts";
 import { IndexScan, locateChunks } from "./index-scan.ts";
 import { aggregateLargePartition } from "./large-partition.ts";
 import { aggregateWithCache, type PartialResultCache } from "./partial-results.ts";
@@ -122,13 +122,16 @@ export async function aggregateSpans(
 }
 
 function createIndexScan(
-  { consumers }: MetricScan,
+  plan: MetricScan,
   leaves: readonly LeafRun[],
   context: ScanContext,
-  { cache, workers, permits }: AggregateOptions,
+  { cache, workers, permits, maxMemoryBytes }: AggregateOptions,
 ): IndexScan {
   const region = context.bypassesCache ? undefined : cache?.region.columns;
-  return new IndexScan(consumers, leaves, context, region && { region, workers, permits });
+  return new IndexScan(plan.consumers, leaves, context, {
+    columnCache: region && { region, workers, permits },
+    threads: { workers, metric: { plan, maxMemoryBytes } },
+  });
 }
 
 async function scanSpans(

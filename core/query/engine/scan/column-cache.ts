@@ -22,6 +22,7 @@ import {
   TASK_BYTES,
   type TaskWorkers,
 } from "../exchange/tasks.ts";
+import type { GroupRuns } from "../groups/batch-rows.ts";
 import {
   FILTER_FAILS,
   NOT_EXTRACTED,
@@ -31,7 +32,6 @@ import { type ExtractionStep, isReadStep, type ReadStep } from "../operators/tex
 import type { ScanContext } from "../runtime/context.ts";
 import { taskInputBytes } from "../spans/prefetch.ts";
 import { estimateLineBytes, listParts, type ScanTarget } from "../spans/scan-order.ts";
-import type { GroupRuns } from "./batch-rows.ts";
 import { CachedColumns } from "./cached-columns.ts";
 import { getGroupId } from "./group-ids.ts";
 

@@ -7,8 +7,9 @@ import { getExtractKernel } from "../../../lib/bytes/extract-kernel.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { runStepsPaced } from "../../../lib/concurrency/steps.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
-import type { RowMatch } from "../../../ports/chunk-index.ts";
 import { hasRow, newBitmap, union } from "../../../storage/segment/row-set.ts";
+import type { Evaluation } from "../groups/group-evaluator.ts";
+import { isIndexFailure } from "../groups/index-failure.ts";
 import type {
   BatchResult,
   ColumnBatch,
@@ -26,26 +27,12 @@ import type { Consumer, MetricConsumer } from "../plan/physical.ts";
 import { splitLineFilters } from "../plan/rewrite.ts";
 import { findRowFilters } from "../plan/row-filters.ts";
 import type { ScanContext } from "../runtime/context.ts";
-import type { GroupRuns } from "./batch-rows.ts";
 import {
   type ColumnCacheOptions,
   ColumnLoader,
   mayHaveColumns,
   type WantedRows,
 } from "./column-cache.ts";
-import { isIndexFailure } from "./index-failure.ts";
-
-/** What one consumer knows about a batch of rows. The second pass updates it. */
-export interface Evaluation {
-  readonly runs: GroupRuns;
-  readonly batch: ColumnBatch;
-  /** Nonzero for the positions that go to the text scan in any case. */
-  readonly marks: Uint8Array | undefined;
-  match: RowMatch;
-  result: BatchResult;
-  /** The number of rows whose text the second pass has read. */
-  readRows: number;
-}
 
 /** The parts of an extraction that some rows need. */
 const FILTERS = 1;

@@ -8,10 +8,10 @@
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import type { IndexAccess } from "../../../ports/chunk-index.ts";
 import type { GroupFilter } from "../../../ports/log-source.ts";
+import { isIndexFailure } from "../groups/index-failure.ts";
 import { matchRows } from "../operators/columns/match-rows.ts";
 import type { Consumer } from "../plan/physical.ts";
 import { and, combineForStream, countSearches, type Predicate } from "../plan/predicate.ts";
-import { isIndexFailure } from "./index-failure.ts";
 
 /** An ID has a digit in a long run of letters and digits, as hashes and UUIDs do. */
 const LONG_TOKENS = /[a-z\d]{12,}/gi;

@@ -7,37 +7,36 @@
  */
 
 import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
-import { Pacer } from "../../../lib/concurrency/pacer.ts";
-import { countsBytes } from "../../../logql/syntax/ast.ts";
-import { type StreamId, sumRows } from "../../../model/block.ts";
+import type { StreamId } from "../../../model/block.ts";
 import { addTextReason } from "../../../model/stats.ts";
 import type {
   ChunkIndex,
   ChunkKey,
-  Codes,
   IndexedRows,
   RowGroup,
   RowMatch,
-  RowSet,
-  Timestamps,
 } from "../../../ports/chunk-index.ts";
-import { countRows, hasRow, intersect, union } from "../../../storage/segment/row-set.ts";
-import { ColumnAggregator } from "../operators/columns/aggregate.ts";
-import type { ColumnBatch } from "../operators/columns/column-pipeline.ts";
-import { IndexPipeline } from "../operators/columns/index-pipeline.ts";
-import { matchRows } from "../operators/columns/match-rows.ts";
+import { union } from "../../../storage/segment/row-set.ts";
+import type { Candidates, GroupRuns } from "../groups/batch-rows.ts";
+import {
+  BATCH_ROW_BYTES,
+  type EvaluatedRows,
+  findCandidates,
+  GroupEvaluator,
+  MAX_BATCH_GROUPS,
+} from "../groups/group-evaluator.ts";
+import { isIndexFailure } from "../groups/index-failure.ts";
+import { type PartRuns, PartTargets } from "../groups/part-runs.ts";
 import type { LeafRun } from "../operators/range/leaf.ts";
 import { toIndexCondition } from "../plan/index-condition.ts";
 import type { Consumer } from "../plan/physical.ts";
-import { and, combineForStream, countSearches, type Predicate, TRUE } from "../plan/predicate.ts";
+import { combineForStream, type Predicate, TRUE } from "../plan/predicate.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import type { ScanBounds, ScanTarget } from "../spans/scan-order.ts";
-import { type Candidates, type GroupRuns, RowMarker, selectRows, TextRows } from "./batch-rows.ts";
 import type { ColumnCacheOptions } from "./column-cache.ts";
-import { createSecondPass, type Evaluation, type SecondPass } from "./extracted-scan.ts";
-import { isIndexFailure } from "./index-failure.ts";
+import { createSecondPass, type SecondPass } from "./extracted-scan.ts";
 import { SpanNarrower } from "./narrow-spans.ts";
-import { type PartRuns, PartTargets } from "./part-runs.ts";
+import { PartScan, type PartUnit, type ThreadOptions } from "./part-scan.ts";
 
 /**
  * Runs that are searched together, because they share a row group and the same label predicates
@@ -48,35 +47,17 @@ interface SearchUnit extends GroupRuns {
   readonly labelPredicates: readonly Predicate[];
   /** Set for a group of an ingester's part. It replaces `targets` and `runs`, which are empty. */
   readonly partRuns?: PartRuns;
+  /** Set if the group has been searched already: the rows that are still open. */
+  readonly matches?: readonly RowMatch[] | undefined;
 }
 
-/** The rows of one group that were evaluated, but not yet aggregated. */
-interface EvaluatedRows {
-  readonly candidates: Candidates;
-  readonly batch: ColumnBatch;
-  readonly timestamps: Timestamps | undefined;
-  readonly lengths: Codes | undefined;
-  /** One element per consumer. */
-  readonly evaluations: readonly Evaluation[];
+export interface IndexScanOptions {
+  /** Without it, no text is read here. */
+  readonly columnCache?: ColumnCacheOptions | undefined;
+  readonly threads?: ThreadOptions | undefined;
 }
 
-/**
- * Row groups are read concurrently so that their requests can be coalesced. These limits bound the
- * memory used.
- */
-const MAX_SEARCH_GROUPS = 256;
 const MAX_PART_GROUPS = 8;
-const CONCURRENT_SEARCHES = 2048;
-const MAX_BATCH_ROWS = 1 << 19;
-/**
- * Each consumer stores a result per row, so batches shrink when there are more consumers than this.
- */
-const CONSUMERS_PER_FULL_BATCH = 8;
-const MAX_BATCH_GROUPS = 48;
-/** A row's number, flags, column codes and result. */
-const BATCH_ROW_BYTES = 16;
-/** The fraction of the memory for queries that a batch may take. */
-const BATCH_MEMORY_FRACTION = 1 / 16;
 
 /** Looks up stored chunks in their index, and sets `chunk` on each target that is found. */
 export async function locateChunks(targets: readonly ScanTarget[], context: ScanContext) {
@@ -120,50 +101,34 @@ export class IndexScan {
   bypassReason: string | undefined;
   /** Whether the text of every row is needed, unless its extracted columns are cached. */
   readonly parsesAllText: boolean;
-  readonly #consumers: readonly Consumer[];
   readonly #context: ScanContext;
-  readonly #pacer: Pacer;
-  readonly #pipelines: readonly IndexPipeline[];
+  readonly #evaluator: GroupEvaluator;
   readonly #extractedScans: readonly (SecondPass | undefined)[];
-  readonly #aggregators: readonly ColumnAggregator[];
-  readonly #ambiguousMs: Float64Array;
-  readonly #maxConcurrentGroups: number;
-  readonly #needsLengths: readonly boolean[];
+  readonly #threads: ThreadOptions | undefined;
   #clipsByTime = false;
 
-  /** Throws BadRequest for an invalid stage. Without `columnCache`, no text is read here. */
+  /** Throws BadRequest for an invalid stage. */
   constructor(
     consumers: readonly Consumer[],
     leaves: readonly LeafRun[],
     context: ScanContext,
-    columnCache?: ColumnCacheOptions,
+    { columnCache, threads }: IndexScanOptions = {},
   ) {
-    const metrics = consumers.filter((consumer) => consumer.kind === "metric");
-    this.#consumers = consumers;
     this.#context = context;
-    this.#pacer = new Pacer(context.clock, context.signal);
-    this.#pipelines = consumers.map((consumer) => new IndexPipeline(consumer, context));
+    this.#evaluator = new GroupEvaluator(consumers, leaves, context);
+    this.#threads = threads;
     this.#extractedScans = consumers.map(
       (consumer) => columnCache && createSecondPass(consumer, context, columnCache),
     );
-    this.#aggregators = metrics.map((consumer) => new ColumnAggregator(consumer, leaves));
-    this.#ambiguousMs = Float64Array.from(
-      this.#aggregators.flatMap(({ ambiguousMs }) => ambiguousMs),
-    ).sort();
-    this.#needsLengths = metrics.map(({ aggregation }) => countsBytes(aggregation.op));
-    const searches = consumers.reduce((sum, consumer) => sum + countConsumerSearches(consumer), 0);
-    this.#maxConcurrentGroups = Math.min(
-      MAX_SEARCH_GROUPS,
-      Math.ceil(CONCURRENT_SEARCHES / searches),
-    );
-    const needsAllText = this.#pipelines.map(({ fixedOutcome }, position) => {
+    const { pipelines } = this.#evaluator;
+    const needsAllText = pipelines.map(({ fixedOutcome }, position) => {
       const { linePredicate, labelPredicates } = consumers[position]!;
       return Boolean(fixedOutcome) && linePredicate === TRUE && labelPredicates.length === 0;
     });
     this.parsesAllText = needsAllText.includes(true);
     // The index is useless if some consumer needs the text of every row and has no predicate to
     // skip any.
-    this.bypassReason = this.#pipelines.find(
+    this.bypassReason = pipelines.find(
       (_, position) => needsAllText[position] && !this.#extractedScans[position]?.yieldsSamples,
     )?.fixedOutcome;
   }
@@ -188,11 +153,14 @@ export class IndexScan {
     const { stats } = this.#context;
     if (this.bypassReason !== undefined)
       return addTextReason(stats, this.bypassReason, targets.length);
-    const builder = new SearchUnitBuilder(this.#consumers, timeRange);
+    const builder = new SearchUnitBuilder(this.#evaluator.consumers, timeRange);
     builder.addTargets(targets);
     await this.#context.memory.child().use(async (memory) => {
       const narrower = new SpanNarrower(stats, memory, { listsMatchTimes: shorten !== undefined });
-      await this.#scanUnits(builder.build(), timeRange, narrower, memory);
+      const scan = (units: SearchUnit[]) => this.#scanUnits(units, timeRange, narrower, memory);
+      const parts = new PartScan(this.#evaluator, this.#threads, memory);
+      const open = await parts.run(builder.listPartUnits(), () => scan(builder.listStoredUnits()));
+      await scan(open.map((unit) => ({ ...unit, targets: [], runs: [] })));
       narrower.apply(targets, shorten?.(narrower.matchTimesMs!) ?? timeRange);
     });
   }
@@ -220,7 +188,7 @@ export class IndexScan {
           await scan?.complete(evaluated.map(({ evaluations }) => evaluations[position]!));
         // Apply the results in a fixed order, so that floating-point sums are deterministic.
         for (const rows of evaluated) {
-          await this.#pacer.step();
+          await this.#evaluator.pacer.step();
           this.#commit(rows, narrower);
         }
         memory.release(batchBytes);
@@ -230,7 +198,7 @@ export class IndexScan {
 
   /** A group of a part may get a run for each of its rows, so few of those are listed at a time. */
   #countConcurrentUnits(units: readonly SearchUnit[]): number {
-    const first = units.slice(0, this.#maxConcurrentGroups);
+    const first = units.slice(0, this.#evaluator.maxSearchGroups);
     let partGroups = 0;
     const end = first.findIndex(({ partRuns }) => partRuns && ++partGroups > MAX_PART_GROUPS);
     return end < 0 ? first.length : end;
@@ -238,15 +206,12 @@ export class IndexScan {
 
   /** Completes the leaves of a metric query. */
   finish(): void {
-    for (const aggregator of this.#aggregators) aggregator.finish();
+    this.#evaluator.finish();
   }
 
   /** Removes and returns as many of the first groups as may be evaluated concurrently. */
   #takeBatch(queue: Candidates[]): Candidates[] {
-    const fittingRows = (BATCH_MEMORY_FRACTION * this.#context.memory.limitBytes) / BATCH_ROW_BYTES;
-    const maxRows =
-      Math.max(1, Math.min(MAX_BATCH_ROWS, fittingRows)) /
-      Math.ceil(this.#consumers.length / CONSUMERS_PER_FULL_BATCH);
+    const maxRows = this.#evaluator.maxBatchRows;
     const maxGroups = Math.min(queue.length, MAX_BATCH_GROUPS);
     let groups = 0;
     for (let rows = 0; rows < maxRows && groups < maxGroups; groups++) rows += queue[groups]!.count;
@@ -254,73 +219,29 @@ export class IndexScan {
   }
 
   async #search(unit: SearchUnit): Promise<Candidates | undefined> {
-    const matching = this.#consumers.map(async ({ linePredicate }, position) => {
-      const [line, labels] = await Promise.all([
-        matchRows(linePredicate, unit.group, this.#context),
-        matchRows(unit.labelPredicates[position]!, unit.group, this.#context),
-      ]);
-      const possible = intersect(line.possible, labels.possible);
-      // If the line filters are fully decided, keep both sets the same object, which is how later
-      // code detects that.
-      return { possible, certain: line.certain === line.possible ? possible : line.certain };
-    });
-    const matches = await Promise.all(matching);
-    await this.#pacer.step();
+    const { group, labelPredicates, partRuns } = unit;
+    const matches = unit.matches ?? (await this.#evaluator.search(group, labelPredicates));
     const possible = matches.map((match) => match.possible).reduce(union);
     if (possible === "none") return undefined;
-    const runs = (await unit.partRuns?.list(possible, this.#context)) ?? unit;
+    const runs = partRuns?.list(await partRuns.source.listRuns(this.#context), possible) ?? unit;
     return findCandidates(runs, matches, possible);
   }
 
-  /** Reads and evaluates the columns. It changes nothing, so a read may fail. */
-  async #evaluate(candidates: Candidates, timeRange: ScanBounds): Promise<EvaluatedRows> {
-    const { group, targets, matches } = candidates;
-    const context = this.#context;
-    const isMetricQuery = this.#aggregators.length > 0;
+  #evaluate(candidates: Candidates, timeRange: ScanBounds): Promise<EvaluatedRows> {
     // A log query usually uses the timestamps only where they cost no read.
-    const usesTimestamps =
-      isMetricQuery || this.#clipsByTime || targets[0]!.span?.kind === "memory";
-    const [timestamps, lengths] = await Promise.all([
-      usesTimestamps ? group.timestamps(context) : undefined,
-      this.#needsLengths.includes(true) ? group.lengths(context) : undefined,
-    ]);
-    await this.#pacer.step();
-    const batch = selectRows(candidates, timestamps, timeRange);
-    const marker = isMetricQuery ? new RowMarker(candidates, batch, timestamps!) : undefined;
-    const marks = await marker?.mark(this.#ambiguousMs, context, this.#pacer);
-    const results = await Promise.all(this.#pipelines.map((pipeline) => pipeline.run(batch)));
-    const evaluations = results.map((result, position) => ({
-      runs: candidates,
-      batch,
-      marks,
-      match: matches[position]!,
-      result,
-      readRows: 0,
-    }));
-    return { candidates, batch, timestamps, lengths, evaluations };
+    const usesTimes =
+      this.#evaluator.leaves.length > 0 ||
+      this.#clipsByTime ||
+      candidates.targets[0]!.span?.kind === "memory";
+    return this.#evaluator.evaluate(candidates, usesTimes ? timeRange : undefined);
   }
 
-  #commit(
-    { candidates, batch, timestamps, lengths, evaluations }: EvaluatedRows,
-    narrower: SpanNarrower,
-  ): void {
-    const { targets, runs, possible } = candidates;
+  #commit(evaluated: EvaluatedRows, narrower: SpanNarrower): void {
+    const { candidates, batch, timestamps, evaluations } = evaluated;
+    const { targets, runs } = candidates;
     const { stats } = this.#context;
     const { rows } = batch;
-    const textRows = new TextRows(batch);
-    const { flags } = textRows;
-    for (const { result, match, marks } of evaluations) textRows.add(result, match, marks);
-    for (const [position, aggregator] of this.#aggregators.entries()) {
-      const { result, match } = evaluations[position]!;
-      stats.postFilterLines += aggregator.add({
-        tuples: result.tuples,
-        outcomes: result.outcomes,
-        rows,
-        excluded: match.possible === possible ? flags : flagOtherRows(flags, rows, match.possible),
-        timestamps: timestamps!,
-        lengths: this.#needsLengths[position] ? lengths : undefined,
-      });
-    }
+    const textRows = this.#evaluator.aggregate(evaluated);
     // Lines whose text was read are counted where that happens.
     let indexedLines = rows.length - Math.max(...evaluations.map(({ readRows }) => readRows));
     for (const [index, reason] of textRows.reasons) {
@@ -330,40 +251,6 @@ export class IndexScan {
     }
     stats.indexedLines += Math.max(0, indexedLines);
   }
-}
-
-function countConsumerSearches({ linePredicate, labelPredicates }: Consumer): number {
-  const labelPredicate = and(labelPredicates.map(({ predicate }) => predicate));
-  return countSearches(linePredicate) + countSearches(labelPredicate);
-}
-
-/** Returns the runs that have a possible match, or undefined if there are none. */
-function findCandidates(
-  unit: GroupRuns,
-  matches: readonly RowMatch[],
-  possible: RowSet,
-): Candidates | undefined {
-  if (possible === "all" && unit.runs.length > 0) {
-    const { group, targets, runs } = unit;
-    return { group, targets, runs, matches, possible, count: sumRows(runs) };
-  }
-  const targets: ScanTarget[] = [];
-  const runs: IndexedRows[] = [];
-  let count = 0;
-  for (let index = 0; index < unit.runs.length; index++) {
-    const run = unit.runs[index]!;
-    const matchCount = countRows(possible, run.firstRow, run.firstRow + run.rows);
-    if (matchCount === 0) continue;
-    targets.push(unit.targets[index]!);
-    runs.push(run);
-    count += matchCount;
-  }
-  return count === 0 ? undefined : { group: unit.group, targets, runs, matches, possible, count };
-}
-
-/** Returns a copy of the rows' flags, in which those outside `accepted` are also set. */
-function flagOtherRows(flags: Uint8Array, rows: Uint32Array, accepted: RowSet): Uint8Array {
-  return flags.map((flag, position) => (hasRow(accepted, rows[position]!) ? flag : 1));
 }
 
 /** Leaves all rows of the runs to the text scan if the index has failed. Rethrows other errors. */
@@ -415,14 +302,16 @@ class SearchUnitBuilder {
     }
   }
 
-  build(): SearchUnit[] {
-    return [...this.#variants.values()].flatMap(({ labelPredicates, units, inParts }) => [
-      ...units.values(),
-      ...inParts.listGroups().map((partRuns) => {
-        const { group } = partRuns.source;
-        return { group, labelPredicates, targets: [], runs: [], partRuns };
-      }),
-    ]);
+  listStoredUnits(): SearchUnit[] {
+    return [...this.#variants.values()].flatMap(({ units }) => [...units.values()]);
+  }
+
+  listPartUnits(): PartUnit[] {
+    return [...this.#variants.values()].flatMap(({ labelPredicates, inParts }) =>
+      inParts
+        .listGroups()
+        .map((partRuns) => ({ group: partRuns.source.group, labelPredicates, partRuns })),
+    );
   }
 
   #getVariant(stream: StreamId): PredicateVariant {

@@ -124,12 +124,10 @@ export class SourceScanner implements Scanner {
       const log = getDistributableStages(consumer.log);
       const groupFilter = createIdFilter(consumer, context);
       const region = context.bypassesCache ? undefined : this.#options.cache?.region.columns;
-      const index = new IndexScan(
-        [consumer],
-        [],
-        context,
-        region && { region, workers: this.#getWorkers(context) },
-      );
+      const index = new IndexScan([consumer], [], context, {
+        columnCache: region && { region, workers: this.#getWorkers(context) },
+        threads: workers && { workers, metric: undefined },
+      });
       const allowsRuns = index.bypassReason === undefined;
       const hints = {
         literals,

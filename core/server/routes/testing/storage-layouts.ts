@@ -91,8 +91,8 @@ export const INDEXED_LAYOUT: StorageLayout = { ...MEMORY, flushedTenths: 10, has
 export function createCloningWorkers(clock: SimClock): TaskWorkers {
   const tools = { codecs: portableCodecs, clock };
   return inlineWorkers(
-    async (task, signal) =>
-      structuredClone(await runTask(structuredClone(toSharedTask(task)), tools, signal)),
+    async (task, signal, read) =>
+      structuredClone(await runTask(structuredClone(toSharedTask(task)), tools, signal, read)),
     3,
   );
 }

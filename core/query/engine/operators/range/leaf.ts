@@ -196,6 +196,10 @@ export class LeafRun {
     return this.valueCounts;
   }
 
+  get seriesCount(): number {
+    return this.#byKey.size;
+  }
+
   /** Returns the labels of the series so far. */
   listLabels(): Labels[] {
     return Array.from(this.#byKey.values(), ({ labels }) => labels);

@@ -2,7 +2,7 @@
  * Counts the lines of each value of one label, without a series for each. This is the part of a
  * leaf's state that ../columns/top-values.ts fills and finally turns into series.
  */
-import { growArray } from "../../../../lib/bytes/copy.ts";
+import { growArray, toDataView } from "../../../../lib/bytes/copy.ts";
 import { Interner } from "../../../../lib/bytes/interner.ts";
 import type { ReserveMemory } from "./accumulator.ts";
 import type { PaneShift } from "./packed-series.ts";
@@ -24,6 +24,15 @@ export interface SavedValueCounts {
   readonly values: Interner;
   readonly parts: readonly Part[];
   readonly bytes: number;
+}
+
+/** The counts of another thread. Value i is `bytes[offsets[i], offsets[i + 1])`. */
+export interface PackedValueCounts {
+  readonly bytes: Uint8Array;
+  readonly offsets: Int32Array;
+  readonly parts: readonly Part[];
+  /** If false, there is one part, which has the totals. */
+  readonly hasPanes: boolean;
 }
 
 export class ValueCounts {
@@ -59,6 +68,35 @@ export class ValueCounts {
     const { values } = this;
     if (this.#parts === undefined || 3 * this.#usedValues < values.count) return undefined;
     return { values, parts: [...this.#parts], bytes: this.#reservedBytes };
+  }
+
+  pack(): PackedValueCounts {
+    const { bytes, offsets, count } = this.values;
+    const listTotals = () => {
+      const pairs = new Int32Array(2 * count);
+      for (let id = 0; id < count; id++) {
+        pairs[2 * id] = id;
+        pairs[2 * id + 1] = this.totals[id]!;
+      }
+      return { pane: 0, pairs };
+    };
+    const parts = this.#parts ?? [listTotals()];
+    const hasPanes = this.#parts !== undefined;
+    return { bytes, offsets: offsets.subarray(0, count + 1), parts, hasPanes };
+  }
+
+  /** Adds counts of the same panes, and takes their arrays. */
+  merge({ bytes, offsets, parts, hasPanes }: PackedValueCounts): void {
+    const view = toDataView(bytes);
+    const ids = offsets
+      .subarray(1)
+      .map((end, id) => this.values.intern(view, offsets[id]!, end, 0));
+    if (!hasPanes) this.#parts = undefined;
+    for (const part of parts) {
+      const { pairs } = part;
+      for (let index = 0; index < pairs.length; index += 2) pairs[index] = ids[pairs[index]!]!;
+      this.#addPart(part);
+    }
   }
 
   #addPart(part: Part): void {

@@ -4,10 +4,11 @@
  */
 
 import { lowerBound } from "../../../lib/bytes/lower-bound.ts";
+import type { StreamId } from "../../../model/block.ts";
 import { cacheLast } from "../../../model/maps.ts";
 import { nsToMsCeil } from "../../../model/time.ts";
-import type { IndexAccess, RowSet } from "../../../ports/chunk-index.ts";
-import type { IndexedGroup, MemorySpan, PartRun } from "../../../ports/log-source.ts";
+import type { RowSet } from "../../../ports/chunk-index.ts";
+import type { IndexedGroup, MemorySpan, PartRun, RunTable } from "../../../ports/log-source.ts";
 import { findNextRow } from "../../../storage/segment/row-set.ts";
 import type { ScanBounds, ScanTarget } from "../spans/scan-order.ts";
 import type { GroupRuns } from "./batch-rows.ts";
@@ -19,13 +20,29 @@ const FIRST_MS = 2;
 const LAST_MS = 3;
 /** 1 if no other span may have its rows too. */
 const IS_ALONE = 4;
-const FIELDS = 5;
+/** The number of its stream's class, or UNCLASSIFIED. */
+const CLASS = 5;
+const FIELDS = 6;
+const UNCLASSIFIED = -1;
 
 /** Targets with their numbers side by side, so that a loop over 100,000 does not visit their objects. */
 interface TargetTable<Numbers extends ArrayLike<number> = Float64Array> {
   readonly targets: ScanTarget[];
   readonly numbers: Numbers;
 }
+
+type GroupBounds = Pick<IndexedGroup, "part" | "firstMs" | "lastMs">;
+
+/** The targets from `first` up to `end` of a table, whose keys are in the range of one group. */
+export interface GroupTargets extends GroupBounds {
+  readonly numbers: Float64Array;
+  readonly first: number;
+  readonly end: number;
+}
+
+/** Three numbers for each range: its first row, its end, and the class of its streams or NOT_WHOLE. */
+export type RowRanges = readonly number[];
+export const NOT_WHOLE = -1;
 
 /** The targets of one scan that are chunks of an ingester. */
 export class PartTargets {
@@ -48,7 +65,8 @@ export class PartTargets {
     // The groups have no row of the chunk outside its span.
     const firstMs = low <= minTime ? Number.NEGATIVE_INFINITY : this.#toFirstMs(low);
     const lastMs = high >= maxTime ? Number.POSITIVE_INFINITY : this.#toLastMs(high);
-    numbers.push(key, firstIndexedPart, firstMs, lastMs, Number(target.overlaps === undefined));
+    const isAlone = Number(target.overlaps === undefined);
+    numbers.push(key, firstIndexedPart, firstMs, lastMs, isAlone, UNCLASSIFIED);
   }
 
   /** Returns the groups that may have rows of some target. */
@@ -88,15 +106,18 @@ export class PartRuns {
   }
 
   /** Lists the targets' runs that have one of the rows. */
-  async list(possible: RowSet, access: IndexAccess): Promise<GroupRuns> {
+  list({ keys, firstRows, frames }: RunTable, possible: RowSet): GroupRuns {
     const { source } = this;
     const { group, part } = source;
-    const { keys, firstRows, frames } = await source.listRuns(access);
     const { targets: all, numbers } = this.#table;
     const targets: ScanTarget[] = [];
     const runs: PartRun[] = [];
     let first = this.#first;
-    for (let run = 0; run < keys.length && first < this.#end; run++) {
+    for (
+      let run = findFirstRun(keys, numbers, first);
+      run < keys.length && first < this.#end;
+      run++
+    ) {
       const row = findNextRow(possible, firstRows[run]!);
       while (run < keys.length && firstRows[run + 1]! <= row) run++;
       const key = keys[run] ?? Number.POSITIVE_INFINITY;
@@ -107,10 +128,7 @@ export class PartRuns {
         if (!mayHaveRows(source, numbers, position)) continue;
         const firstRow = firstRows[run]!;
         const rows = firstRows[run + 1]! - firstRow;
-        const isWhole =
-          numbers[offset + FIRST_MS]! < source.firstMs &&
-          numbers[offset + LAST_MS]! > source.lastMs &&
-          numbers[offset + IS_ALONE] === 1;
+        const isWhole = needsWholeRuns(source, numbers, position);
         const target = all[position]!;
         const { minTime, maxTime } = isWhole ? source : target.span!;
         targets.push(target);
@@ -119,6 +137,56 @@ export class PartRuns {
     }
     return { group, targets, runs };
   }
+
+  /** Returns the targets as plain data, after giving each its class. */
+  describe(classify: (stream: StreamId) => number): GroupTargets {
+    const { targets, numbers } = this.#table;
+    const { part, firstMs, lastMs } = this.source;
+    if (numbers[CLASS] === UNCLASSIFIED) classifyAll(targets, numbers, classify);
+    return { numbers, first: this.#first, end: this.#end, part, firstMs, lastMs };
+  }
+}
+
+function classifyAll(
+  targets: readonly ScanTarget[],
+  numbers: Float64Array,
+  classify: (stream: StreamId) => number,
+): void {
+  for (let position = 0; position < targets.length; position++)
+    numbers[FIELDS * position + CLASS] = classify(targets[position]!.stream);
+}
+
+/** Lists all runs of the targets, and joins the adjacent ones of a class. */
+export function listRanges({ keys, firstRows }: RunTable, targets: GroupTargets): RowRanges {
+  const { numbers, end } = targets;
+  const ranges: number[] = [];
+  let { first } = targets;
+  let lastEnd = -1;
+  let lastClass = NOT_WHOLE;
+  for (let run = findFirstRun(keys, numbers, first); run < keys.length && first < end; run++) {
+    const key = keys[run]!;
+    while (first < end && numbers[FIELDS * first + KEY]! < key) first++;
+    let matches = 0;
+    let found = NOT_WHOLE;
+    for (let position = first; position < end; position++) {
+      if (numbers[FIELDS * position + KEY] !== key) break;
+      if (!mayHaveRows(targets, numbers, position)) continue;
+      const isWhole = matches++ === 0 && needsWholeRuns(targets, numbers, position);
+      found = isWhole ? numbers[FIELDS * position + CLASS]! | 0 : NOT_WHOLE;
+    }
+    if (matches === 0) continue;
+    const firstRow = firstRows[run]! | 0;
+    const continues = firstRow === lastEnd && found === lastClass;
+    lastEnd = firstRows[run + 1]! | 0;
+    lastClass = found;
+    if (continues) ranges[ranges.length - 2] = lastEnd;
+    else ranges.push(firstRow, lastEnd, found);
+  }
+  return ranges;
+}
+
+function findFirstRun(keys: Float64Array, numbers: Float64Array, position: number): number {
+  return lowerBound(keys, numbers[FIELDS * position + KEY]!, 0, keys.length);
 }
 
 function createTable(): TargetTable<number[]> {
@@ -144,7 +212,17 @@ function sortByKey(table: TargetTable<number[]>): TargetTable & { keys: Float64A
   return { targets, numbers, keys };
 }
 
-function mayHaveRows(source: IndexedGroup, numbers: Float64Array, position: number): boolean {
+/** Whether the scan needs all rows that a target has in the group, and no other span has them too. */
+function needsWholeRuns(source: GroupBounds, numbers: Float64Array, position: number): boolean {
+  const offset = FIELDS * position;
+  return (
+    numbers[offset + FIRST_MS]! < source.firstMs &&
+    numbers[offset + LAST_MS]! > source.lastMs &&
+    numbers[offset + IS_ALONE] === 1
+  );
+}
+
+function mayHaveRows(source: GroupBounds, numbers: Float64Array, position: number): boolean {
   const offset = FIELDS * position;
   return (
     source.lastMs >= numbers[offset + FIRST_MS]! &&
