@@ -38,6 +38,8 @@ export interface GroupTargets extends GroupBounds {
   readonly numbers: Float64Array;
   readonly first: number;
   readonly end: number;
+  /** It cannot be sent to another thread. */
+  readonly findClass: ((position: number) => number) | undefined;
 }
 
 /** Three numbers for each range: its first row, its end, and the class of its streams or NOT_WHOLE. */
@@ -138,27 +140,34 @@ export class PartRuns {
     return { group, targets, runs };
   }
 
-  /** Returns the targets as plain data, after giving each its class. */
+  /** `classify` numbers the class of a stream. It is called only for the targets that have a whole run. */
   describe(classify: (stream: StreamId) => number): GroupTargets {
     const { targets, numbers } = this.#table;
     const { part, firstMs, lastMs } = this.source;
-    if (numbers[CLASS] === UNCLASSIFIED) classifyAll(targets, numbers, classify);
-    return { numbers, first: this.#first, end: this.#end, part, firstMs, lastMs };
+    const findClass = (position: number) => classify(targets[position]!.stream);
+    return { numbers, first: this.#first, end: this.#end, part, firstMs, lastMs, findClass };
   }
 }
 
-function classifyAll(
-  targets: readonly ScanTarget[],
+/** Gives all targets of the table their class, after which they need no `findClass`. */
+export function classifyAll({ numbers, findClass }: GroupTargets): void {
+  for (let position = 0; FIELDS * position < numbers.length; position++)
+    getClass(numbers, position, findClass);
+}
+
+function getClass(
   numbers: Float64Array,
-  classify: (stream: StreamId) => number,
-): void {
-  for (let position = 0; position < targets.length; position++)
-    numbers[FIELDS * position + CLASS] = classify(targets[position]!.stream);
+  position: number,
+  find: GroupTargets["findClass"],
+): number {
+  const offset = FIELDS * position + CLASS;
+  if (numbers[offset] === UNCLASSIFIED) numbers[offset] = find!(position);
+  return numbers[offset]! | 0;
 }
 
 /** Lists all runs of the targets, and joins the adjacent ones of a class. */
 export function listRanges({ keys, firstRows }: RunTable, targets: GroupTargets): RowRanges {
-  const { numbers, end } = targets;
+  const { numbers, end, findClass } = targets;
   const ranges: number[] = [];
   let { first } = targets;
   let lastEnd = -1;
@@ -172,7 +181,7 @@ export function listRanges({ keys, firstRows }: RunTable, targets: GroupTargets)
       if (numbers[FIELDS * position + KEY] !== key) break;
       if (!mayHaveRows(targets, numbers, position)) continue;
       const isWhole = matches++ === 0 && needsWholeRuns(targets, numbers, position);
-      found = isWhole ? numbers[FIELDS * position + CLASS]! | 0 : NOT_WHOLE;
+      found = isWhole ? getClass(numbers, position, findClass) : NOT_WHOLE;
     }
     if (matches === 0) continue;
     const firstRow = firstRows[run]! | 0;

@@ -48,7 +48,7 @@ interface PreparedGroup {
   readonly evaluated?: EvaluatedRows | undefined;
 }
 
-/** `classes` has one stream of each class. */
+/** `classes` has one stream of each class, at the latest when a target is given that class. */
 export async function scanWholeRuns(
   scans: readonly GroupScan[],
   classes: readonly StreamId[],

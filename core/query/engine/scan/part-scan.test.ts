@@ -28,7 +28,7 @@ import {
 import { SimClock } from "../../../sim/clock.ts";
 import { Random } from "../../../sim/random.ts";
 import { SIM_SCHEMA } from "../../../sim/schema.ts";
-import type { TaskWorkers } from "../exchange/tasks.ts";
+import type { IndexTask, TaskWorkers } from "../exchange/tasks.ts";
 import { Querier } from "../querier.ts";
 import type { TestEntry } from "./memory-scanner.ts";
 import { createPartialResultRegion } from "./partial-results.ts";
@@ -184,6 +184,21 @@ test("values that threads have counted are reused by the next ranking", async ()
     configureFastPaths(SMALL_TASKS);
     assert.deepEqual((await run(request, THREADS["working"], caching)).result, result);
   }
+});
+
+test("a task that only searches carries no streams", async () => {
+  const { run } = await createTestbed(3);
+  configureFastPaths(SMALL_TASKS);
+  const tasks: IndexTask[] = [];
+  await run(range('count_over_time({app="x"} |~ "disk.*n=1" [10s])'), (threads) => (...call) => {
+    tasks.push(call[0] as IndexTask);
+    return threads.run(...call);
+  });
+  assert.ok(tasks.length > 0);
+  assert.deepEqual(
+    tasks.flatMap(({ classes }) => classes),
+    [],
+  );
 });
 
 test("a query with many series, or a search for an ID, stays on the calling thread", async () => {

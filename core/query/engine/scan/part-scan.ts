@@ -24,7 +24,7 @@ import {
   type GroupEvaluator,
   MAX_BATCH_GROUPS,
 } from "../groups/group-evaluator.ts";
-import type { PartRuns } from "../groups/part-runs.ts";
+import { classifyAll, type GroupTargets, type PartRuns } from "../groups/part-runs.ts";
 import { type GroupScan, type OpenRows, scanWholeRuns } from "../groups/whole-runs.ts";
 import { mergeResult } from "../operators/partial-aggregate.ts";
 import { packedBytes } from "../operators/range/packed-series.ts";
@@ -59,6 +59,8 @@ interface Task extends Batch {
 
 /** Scanning a row of the index takes about as long as this many bytes of lines. */
 const LINE_BYTES_PER_ROW = 16;
+/** The memory of a class, whose labels share their strings with a stream. */
+const CLASS_BYTES = 200;
 /** A counted value costs this fraction of a series. */
 const SERIES_PER_VALUE = 1 / 16;
 
@@ -85,7 +87,10 @@ export class PartScan {
     this.#memory = memory;
     this.#classNumbers = new StreamClasses(
       joinNames(usages.map(({ required }) => required)),
-      ({ labels, fingerprint }) => this.#classes.push({ labels, fingerprint }) - 1,
+      ({ labels, fingerprint }) => {
+        memory.reserve(CLASS_BYTES);
+        return this.#classes.push({ labels, fingerprint }) - 1;
+      },
       joinNames(
         usages.map(({ required, inspected }) => (required === "all" ? inspected : required)),
       ),
@@ -256,23 +261,26 @@ export class PartScan {
   ): Promise<IndexResult> {
     const scans = this.#listScans(units).map(({ labelPredicates, targets }, index) => ({
       labelPredicates,
-      targets: targets && { ...targets, numbers: this.#toShared(targets.numbers) },
+      targets: targets && { ...targets, numbers: this.#toShared(targets), findClass: undefined },
       runTable: units[index]!.partRuns.source.runTable,
     }));
     const { shared, read } = shareGroups(
       units.map(({ group }) => group),
       context,
     );
+    const classes = this.#evaluates ? this.#classes : [];
     const lineBytes = LINE_BYTES_PER_ROW * rows;
-    const task = { ...this.#plan, groups: shared, scans, classes: this.#classes, lineBytes };
+    const task = { ...this.#plan, groups: shared, scans, classes, lineBytes };
     const result = await threads.run({ kind: "index", ...task }, context.signal, read);
     FAST_PATHS.indexTasks.uses++;
     return result as IndexResult;
   }
 
   /** All tasks have the same tables of targets, which shared memory spares a copy for each. */
-  #toShared(numbers: Float64Array): Float64Array {
+  #toShared(targets: GroupTargets): Float64Array {
+    const { numbers } = targets;
     return this.#sharedTables.getOrInsertComputed(numbers, () => {
+      classifyAll(targets);
       this.#memory.reserve(numbers.byteLength);
       const copy = new Float64Array(new SharedArrayBuffer(numbers.byteLength));
       copy.set(numbers);
