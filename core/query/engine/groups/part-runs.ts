@@ -45,6 +45,7 @@ export interface GroupTargets extends GroupBounds {
 /** Three numbers for each range: its first row, its end, and the class of its streams or NOT_WHOLE. */
 export type RowRanges = readonly number[];
 export const NOT_WHOLE = -1;
+const UNSELECTED = -2;
 
 /** The targets of one scan that are chunks of an ingester. */
 export class PartTargets {
@@ -120,8 +121,7 @@ export class PartRuns {
       run < keys.length && first < this.#end;
       run++
     ) {
-      const row = findNextRow(possible, firstRows[run]!);
-      while (run < keys.length && firstRows[run + 1]! <= row) run++;
+      run = findRunWithRow(firstRows, run, possible);
       const key = keys[run] ?? Number.POSITIVE_INFINITY;
       while (first < this.#end && numbers[FIELDS * first + KEY]! < key) first++;
       for (let position = first; position < this.#end; position++) {
@@ -165,33 +165,45 @@ function getClass(
   return numbers[offset]! | 0;
 }
 
-/** Lists all runs of the targets, and joins the adjacent ones of a class. */
-export function listRanges({ keys, firstRows }: RunTable, targets: GroupTargets): RowRanges {
+/**
+ * Lists the targets' runs that have one of the rows, and joins those of a class unless another of the rows
+ * lies between them. A range may therefore have further rows, of any stream.
+ */
+export function listRanges(
+  { keys, firstRows }: RunTable,
+  targets: GroupTargets,
+  possible: RowSet,
+): RowRanges {
   const { numbers, end, findClass } = targets;
   const ranges: number[] = [];
   let { first } = targets;
-  let lastEnd = -1;
-  let lastClass = NOT_WHOLE;
+  let lastClass = UNSELECTED;
   for (let run = findFirstRun(keys, numbers, first); run < keys.length && first < end; run++) {
+    run = findRunWithRow(firstRows, run, possible);
+    if (run === keys.length) break;
     const key = keys[run]!;
     while (first < end && numbers[FIELDS * first + KEY]! < key) first++;
-    let matches = 0;
-    let found = NOT_WHOLE;
+    let found = UNSELECTED;
     for (let position = first; position < end; position++) {
       if (numbers[FIELDS * position + KEY] !== key) break;
       if (!mayHaveRows(targets, numbers, position)) continue;
-      const isWhole = matches++ === 0 && needsWholeRuns(targets, numbers, position);
+      const isWhole = found === UNSELECTED && needsWholeRuns(targets, numbers, position);
       found = isWhole ? getClass(numbers, position, findClass) : NOT_WHOLE;
     }
-    if (matches === 0) continue;
-    const firstRow = firstRows[run]! | 0;
-    const continues = firstRow === lastEnd && found === lastClass;
-    lastEnd = firstRows[run + 1]! | 0;
+    const continues = found === lastClass;
     lastClass = found;
-    if (continues) ranges[ranges.length - 2] = lastEnd;
-    else ranges.push(firstRow, lastEnd, found);
+    if (found === UNSELECTED) continue;
+    if (continues) ranges[ranges.length - 2] = firstRows[run + 1]!;
+    else ranges.push(firstRows[run]!, firstRows[run + 1]!, found);
   }
   return ranges;
+}
+
+/** Returns the first run from `run` on that has one of the rows, or else the number of runs. */
+function findRunWithRow(firstRows: Uint32Array, run: number, possible: RowSet): number {
+  const row = findNextRow(possible, firstRows[run]!);
+  while (run + 1 < firstRows.length && firstRows[run + 1]! <= row) run++;
+  return run;
 }
 
 function findFirstRun(keys: Float64Array, numbers: Float64Array, position: number): number {

@@ -95,7 +95,7 @@ async function prepareGroup(
   const matches = await evaluator.search(group, labelPredicates);
   const possible = matches.map((match) => match.possible).reduce(union);
   if (possible === "none" || targets === undefined) return { matches, otherRows: "all" };
-  const ranges = listRanges(await source.listRuns(evaluator.context), targets);
+  const ranges = listRanges(await source.listRuns(evaluator.context), targets, possible);
   const { whole, otherRows } = divideRanges(ranges, group, classes);
   const candidates = findCandidates(whole, matches, possible);
   return { matches, otherRows, evaluated: candidates && (await evaluator.evaluate(candidates)) };

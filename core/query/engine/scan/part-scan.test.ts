@@ -40,6 +40,7 @@ const RANGE_QUERIES = [
   COUNT,
   'count_over_time({app="x"} |= "disk" [7s])',
   'sum by (pod, level) (bytes_over_time({app="x", pod!="3"} | logfmt | drop __error__ [20s]))',
+  'sum(count_over_time({app="x", pod!~"3|6"} |= "full" [10s]))',
   // Only some streams have the label `level` themselves.
   'sum(count_over_time({app="x"} | logfmt | level="warn" [5s] offset 1s))',
   'sum(count_over_time({app="x"} |= "full n=1" [5s])) / sum(count_over_time({app="x"} [5s]))',
