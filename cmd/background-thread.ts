@@ -3,6 +3,7 @@
  * chunks. platform/background.ts sends them their tasks.
  */
 
+import { systemClock } from "../adapters/runtime/bun/clock.ts";
 import { bunCodecs, withBlockCompression } from "../adapters/runtime/bun/codecs.ts";
 import { collectGarbage } from "../adapters/runtime/bun/gc.ts";
 import { serveTasks } from "../adapters/runtime/bun/thread-pool.ts";
@@ -47,6 +48,7 @@ const LARGE_PART_BYTES = 1 << 20;
 
 /** The segment builds in progress, by ID. */
 const builds = new Map<number, SegmentBuild>();
+let runningTasks = 0;
 let idleTimer: ReturnType<typeof setTimeout> | undefined;
 
 async function runTask(task: BackgroundTask): Promise<unknown> {
@@ -54,11 +56,11 @@ async function runTask(task: BackgroundTask): Promise<unknown> {
   // The task doubles as the compression options, through its `hard` field.
   if (task.kind === "compress") return await bunCodecs.compress(task.encoding, task.bytes, task);
   if (task.kind === "cancel") return builds.delete(task.build);
-  // The build gets no clock, because it need not yield to other work on this thread.
+  // The build gets a clock so that it yields to the indexing of a part, which does not yield itself.
   if (task.kind === "add" && task.isFirst)
     builds.set(
       task.build,
-      startInlineBuild(withBlockCompression(bunCodecs), undefined, maxIndexedChunkBytes()),
+      startInlineBuild(withBlockCompression(bunCodecs), systemClock, maxIndexedChunkBytes()),
     );
   const build = builds.get(task.build);
   if (build === undefined) throw new Unavailable("the thread that began the segment has ended");
@@ -75,7 +77,9 @@ function leavesMuchGarbage(task: BackgroundTask): boolean {
 serveTasks(
   (task: BackgroundTask) => {
     clearTimeout(idleTimer);
+    runningTasks++;
     return runTask(task).finally(() => {
+      if (--runningTasks > 0) return;
       idleTimer = setTimeout(() => collectGarbage(true), leavesMuchGarbage(task) ? 0 : IDLE_MS);
     });
   },

@@ -31,6 +31,8 @@ const builderThread = new ThreadPool<BackgroundTask, unknown>({
   maxThreads: 1,
   niceness: 8,
   getTransferList: listDisposableBuffers,
+  // Queries wait for the index of a part, and one step of a stored segment can take seconds.
+  isUrgent: ({ kind }) => kind === "part",
 });
 const compressorThreads = new ThreadPool<BackgroundTask, Uint8Array>({
   program: threadProgram("background-thread"),

@@ -49,6 +49,17 @@ test("a thread that exits fails its task and is replaced", async () => {
   assert.equal(await threads.run({ numbers: sharedNumbers }), 6);
 });
 
+test("an urgent task runs beside that of a busy thread, and fails with it", async (context) => {
+  const isUrgent = ({ behaviour }: SumTask) => behaviour !== "wait";
+  const pool = new ThreadPool<SumTask, number>({ program, maxThreads: 1, isUrgent });
+  context.after(() => pool.stop());
+  const waiting = pool.run({ numbers: sharedNumbers, behaviour: "wait" });
+  assert.equal(await pool.run({ numbers: sharedNumbers }), 6);
+  const exiting = pool.run({ numbers: sharedNumbers, behaviour: "exit" });
+  await Promise.all([waiting, exiting].map((task) => assert.rejects(task, Unavailable)));
+  assert.equal(await pool.run({ numbers: sharedNumbers }), 6);
+});
+
 test("a cancelled task frees its thread", async () => {
   // Of the four waiting tasks, two occupy both threads and two are queued.
   const controller = new AbortController();

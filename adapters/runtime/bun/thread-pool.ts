@@ -46,10 +46,8 @@ interface PendingTask<Task, Result> {
 
 interface Thread<Task, Result> {
   readonly worker: Worker;
-  // The task that the thread is running, or undefined if it is idle.
-  call: PendingTask<Task, Result> | undefined;
-  /** The time at which the thread started its current task, from performance.now(). */
-  startedMs: number;
+  /** The running tasks by their ID, with the time of their start from performance.now(). */
+  readonly running: Map<number, { call: PendingTask<Task, Result>; startedMs: number }>;
 }
 
 /** The pool's options that are passed to each thread. See ThreadPoolOptions. */
@@ -77,6 +75,11 @@ export interface ThreadPoolOptions<Task = unknown> {
    * at once.
    */
   readonly prepareTask?: (task: Task) => Task;
+  /**
+   * Whether a task joins a busy thread instead of waiting. It starts when that thread's task next
+   * yields to its event loop.
+   */
+  readonly isUrgent?: (task: Task) => boolean;
   /** The nice(1) increment of the threads, on Linux. */
   readonly niceness?: number;
 }
@@ -96,6 +99,7 @@ export class ThreadPool<Task, Result> implements Workers<Task, Result> {
   readonly maxThreads: number;
   readonly #getTransferList: (task: Task) => readonly ArrayBuffer[];
   readonly #prepareTask: (task: Task) => Task;
+  readonly #isUrgent: (task: Task) => boolean;
   readonly #program: string;
   readonly #role: WorkClass;
   readonly #entry: string | undefined;
@@ -109,12 +113,14 @@ export class ThreadPool<Task, Result> implements Workers<Task, Result> {
     maxThreads = availableParallelism(),
     getTransferList = () => [],
     prepareTask = (task) => task,
+    isUrgent = () => false,
     niceness = 0,
     role = "query",
     entry,
   }: ThreadPoolOptions<Task> = {}) {
     this.#getTransferList = getTransferList;
     this.#prepareTask = prepareTask;
+    this.#isUrgent = isUrgent;
     this.#program = program;
     this.#niceness = niceness;
     this.#role = role;
@@ -129,7 +135,7 @@ export class ThreadPool<Task, Result> implements Workers<Task, Result> {
       const job = this.#role === "query" ? queryJob(signal) : newJob(this.#role);
       const onAbort = () => {
         this.#waiting.remove(job, call);
-        const thread = this.#threads.find((candidate) => candidate.call === call);
+        const thread = this.#threads.find(({ running }) => running.has(id));
         thread?.worker.postMessage({ cancelledId: id } satisfies Request<Task>);
         reject(signal!.reason);
       };
@@ -149,6 +155,7 @@ export class ThreadPool<Task, Result> implements Workers<Task, Result> {
         },
       };
       signal?.addEventListener("abort", onAbort, { once: true });
+      if (this.#isUrgent(task)) return this.#start(call, this.#findIdle() ?? this.#threads[0]!);
       this.#waiting.add(job, call);
       this.#dispatch();
     });
@@ -164,16 +171,22 @@ export class ThreadPool<Task, Result> implements Workers<Task, Result> {
 
   #dispatch(): void {
     while (!this.#waiting.isEmpty) {
-      const thread = this.#threads.find(({ call }) => call === undefined) ?? this.#spawn();
+      const thread = this.#findIdle();
       if (thread === undefined) return;
-      const call = this.#waiting.take()!;
-      thread.call = call;
-      thread.startedMs = performance.now();
-      // Only busy threads keep the process alive.
-      thread.worker.ref();
-      const request: Request<Task> = { id: call.id, task: this.#prepareTask(call.task) };
-      thread.worker.postMessage(request, [...this.#getTransferList(request.task)]);
+      this.#start(this.#waiting.take()!, thread);
     }
+  }
+
+  #findIdle(): Thread<Task, Result> | undefined {
+    return this.#threads.find(({ running }) => running.size === 0) ?? this.#spawn();
+  }
+
+  #start(call: PendingTask<Task, Result>, { worker, running }: Thread<Task, Result>): void {
+    running.set(call.id, { call, startedMs: performance.now() });
+    // Only busy threads keep the process alive.
+    worker.ref();
+    const request: Request<Task> = { id: call.id, task: this.#prepareTask(call.task) };
+    worker.postMessage(request, [...this.#getTransferList(request.task)]);
   }
 
   #spawn(): Thread<Task, Result> | undefined {
@@ -184,16 +197,17 @@ export class ThreadPool<Task, Result> implements Workers<Task, Result> {
       entry: this.#entry,
     } satisfies ThreadData;
     const started = new Worker(this.#program, { workerData });
-    const thread: Thread<Task, Result> = { worker: started, call: undefined, startedMs: 0 };
-    const { worker } = thread;
+    const thread: Thread<Task, Result> = { worker: started, running: new Map() };
+    const { worker, running } = thread;
     worker.on("message", (reply: Reply<Result> | ReadRequest) => {
-      const { call } = thread;
       if ("range" in reply)
-        return void answerRead(worker, reply, call?.id === reply.taskId ? call.read : undefined);
-      thread.call = undefined;
-      worker.unref();
-      if (call !== undefined) call.job.serviceMs += performance.now() - thread.startedMs;
-      if (call?.id === reply.id) {
+        return void answerRead(worker, reply, running.get(reply.taskId)?.call.read);
+      const ended = running.get(reply.id);
+      running.delete(reply.id);
+      if (running.size === 0) worker.unref();
+      if (ended !== undefined) {
+        const { call, startedMs } = ended;
+        call.job.serviceMs += performance.now() - startedMs;
         if ("error" in reply) call.failed(deserializeError(reply.error));
         else call.done(reply.result);
       }
@@ -212,8 +226,9 @@ export class ThreadPool<Task, Result> implements Workers<Task, Result> {
     if (index < 0) return;
     this.#threads.splice(index, 1);
     ThreadPool.runningThreads--;
-    thread.call?.failed(new Unavailable(`a thread ended before its work was done: ${reason}`));
-    thread.call = undefined;
+    for (const { call } of thread.running.values())
+      call.failed(new Unavailable(`a thread ended before its work was done: ${reason}`));
+    thread.running.clear();
     this.#dispatch();
   }
 }
@@ -232,7 +247,7 @@ async function answerRead(worker: Worker, { id, range }: ReadRequest, read: Read
 
 const MAX_NICENESS = 19;
 
-/** The worker's main loop, which runs one task at a time. */
+/** The worker's main loop. It is sent one task at a time, besides urgent ones. */
 export function serveTasks<Task, Result>(
   doTask: TaskHandler<Task, Result>,
   getTransferList: (task: Task, result: Result) => ArrayBuffer[] = () => [],
@@ -241,7 +256,7 @@ export function serveTasks<Task, Result>(
   // ID 0 means the calling thread on Linux, but the whole process elsewhere.
   if (niceness > 0 && platform() === "linux")
     setPriority(0, Math.min(MAX_NICENESS, getPriority(0) + niceness));
-  let current: { id: number; controller: AbortController } | undefined;
+  const controllers = new Map<number, AbortController>();
   const reads = new Map<number, PromiseWithResolvers<Uint8Array>>();
   let lastReadId = 0;
   const requestRead = (taskId: number, ...range: Parameters<ReadInput>) => {
@@ -261,18 +276,18 @@ export function serveTasks<Task, Result>(
     }
     if ("cancelledId" in request) {
       // The caller cancelled the task.
-      if (current?.id === request.cancelledId) current.controller.abort(new Error("cancelled"));
+      controllers.get(request.cancelledId)?.abort(new Error("cancelled"));
       return;
     }
     const { id, task } = request;
     const controller = new AbortController();
-    current = { id, controller };
+    controllers.set(id, controller);
     const read: ReadInput = (input, offset, length) => requestRead(id, input, offset, length);
     const reply: Reply<Result> = await doTask(task, controller.signal, read).then(
       (result) => ({ id, result }),
       (error) => ({ id, error: serializeError(error) }),
     );
-    current = undefined;
+    controllers.delete(id);
     parentPort!.postMessage(reply, "result" in reply ? getTransferList(task, reply.result) : []);
   });
 }
