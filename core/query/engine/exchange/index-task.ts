@@ -42,7 +42,7 @@ export function scanIntoResult(
       ? createLeafRuns(metric.plan, createBudget(metric.maxMemoryBytes, memory))
       : [];
     const evaluator = new GroupEvaluator(consumers, leaves, context);
-    const { open } = await scanWholeRuns(scans, classes, evaluator);
+    const { open } = await scanWholeRuns(scans, classes, evaluator, memory);
     evaluator.finish();
     const partials = metric ? packResult(metric.plan, leaves, stats).partials : [];
     return { partials, stats, open, valueCounts: leaves[0]?.valueCounts?.pack() };

@@ -4,6 +4,7 @@
  * are plain data, so any thread can scan them. What stays open goes to the scan by chunk in ../scan/index-scan.ts.
  */
 
+import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import type { StreamId } from "../../../model/block.ts";
 import type { RowGroup, RowMatch } from "../../../ports/chunk-index.ts";
 import type { IndexedGroup } from "../../../ports/log-source.ts";
@@ -11,6 +12,7 @@ import { addRange, newBitmap, union } from "../../../storage/segment/row-set.ts"
 import type { Predicate } from "../plan/predicate.ts";
 import type { GroupRuns } from "./batch-rows.ts";
 import {
+  BATCH_ROW_BYTES,
   type EvaluatedRows,
   findCandidates,
   type GroupEvaluator,
@@ -48,14 +50,18 @@ interface PreparedGroup {
   readonly evaluated?: EvaluatedRows | undefined;
 }
 
-/** `classes` has one stream of each class, at the latest when a target is given that class. */
+/**
+ * `classes` has one stream of each class, at the latest when a target is given that class.
+ * The caller closes `memory` afterwards.
+ */
 export async function scanWholeRuns(
   scans: readonly GroupScan[],
   classes: readonly StreamId[],
   evaluator: GroupEvaluator,
+  memory: MemoryReservation,
 ): Promise<ScannedGroups> {
   const preparing = scans.map((scan) =>
-    prepareGroup(scan, classes, evaluator).catch((error) => {
+    prepareGroup(scan, classes, evaluator, memory).catch((error) => {
       if (!isIndexFailure(error)) throw error;
       return undefined;
     }),
@@ -90,6 +96,7 @@ async function prepareGroup(
   { source, labelPredicates, targets }: GroupScan,
   classes: readonly StreamId[],
   evaluator: GroupEvaluator,
+  memory: MemoryReservation,
 ): Promise<PreparedGroup> {
   const { group } = source;
   const matches = await evaluator.search(group, labelPredicates);
@@ -98,6 +105,7 @@ async function prepareGroup(
   const ranges = listRanges(await source.listRuns(evaluator.context), targets, possible);
   const { whole, otherRows } = divideRanges(ranges, group, classes);
   const candidates = findCandidates(whole, matches, possible);
+  memory.reserve(BATCH_ROW_BYTES * (candidates?.count ?? 0));
   return { matches, otherRows, evaluated: candidates && (await evaluator.evaluate(candidates)) };
 }
 

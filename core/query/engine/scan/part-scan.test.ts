@@ -77,7 +77,7 @@ const THREADS: Record<string, Behaviour> = {
 
 afterEach(() => configureFastPaths(""));
 
-async function createTestbed(seed: number) {
+async function createTestbed(seed: number, linesPerPart = 120) {
   const random = new Random(seed);
   const clock = new SimClock(EPOCH + 600n * SECOND, 0);
   const limits = { forTenant: () => ({ ...DEFAULT_LIMITS, splitQueriesByIntervalMs: 0 }) };
@@ -90,7 +90,7 @@ async function createTestbed(seed: number) {
   });
   let resent: TestEntry[] = [];
   for (let part = 0; part < PARTS; part++) {
-    const entries = Array.from({ length: 120 }, () => {
+    const entries = Array.from({ length: linesPerPart }, () => {
       const pod = random.int(0, 11);
       const labels = { app: "x", service_name: `s${pod % 3}`, pod: `${pod}` };
       // A few lines are late, so that chunks overlap.
@@ -127,7 +127,7 @@ async function createTestbed(seed: number) {
     assert.equal(budget.usedBytes, 0);
     return { result, scan: stats.scan };
   };
-  return { random, run };
+  return { random, run, budget };
 }
 
 const range = (query: string, start = EPOCH, end = EPOCH + 100n * SECOND) => ({
@@ -185,6 +185,18 @@ test("values that threads have counted are reused by the next ranking", async ()
     configureFastPaths(SMALL_TASKS);
     assert.deepEqual((await run(request, THREADS["working"], caching)).result, result);
   }
+});
+
+test("a scan reserves memory for the rows that its search finds, not for their groups", async () => {
+  const { run, budget } = await createTestbed(4, 4000);
+  const measurePeak = async (fastPaths: string) => {
+    let peakBytes = 0;
+    budget.onGrowth = () => (peakBytes = Math.max(peakBytes, budget.usedBytes));
+    configureFastPaths(fastPaths);
+    await run(range('sum(count_over_time({app="x"} |= "absent" [10s]))'));
+    return peakBytes;
+  };
+  assert.equal(await measurePeak(""), await measurePeak("wholeRuns=off"));
 });
 
 test("a task that only searches carries no streams", async () => {

@@ -19,11 +19,7 @@ import type { RowGroup, RowMatch } from "../../../ports/chunk-index.ts";
 import { SHARED_CACHE_BYTES, shareGroups } from "../../../storage/segment/shared-groups.ts";
 import { scanIntoResult } from "../exchange/index-task.ts";
 import type { IndexPlan, IndexResult, TaskWorkers } from "../exchange/tasks.ts";
-import {
-  BATCH_ROW_BYTES,
-  type GroupEvaluator,
-  MAX_BATCH_GROUPS,
-} from "../groups/group-evaluator.ts";
+import { type GroupEvaluator, MAX_BATCH_GROUPS } from "../groups/group-evaluator.ts";
 import { classifyAll, type GroupTargets, type PartRuns } from "../groups/part-runs.ts";
 import { type GroupScan, type OpenRows, scanWholeRuns } from "../groups/whole-runs.ts";
 import { mergeResult } from "../operators/partial-aggregate.ts";
@@ -59,6 +55,8 @@ interface Task extends Batch {
 
 /** Scanning a row of the index takes about as long as this many bytes of lines. */
 const LINE_BYTES_PER_ROW = 16;
+/** The columns that another thread decodes, which no cache accounts for. */
+const DECODED_ROW_BYTES = 16;
 /** The memory of a class, whose labels share their strings with a stream. */
 const CLASS_BYTES = 200;
 /** A counted value costs this fraction of a series. */
@@ -135,13 +133,13 @@ export class PartScan {
   }
 
   /** Adds a batch to the query's own leaves. */
-  async #scanHere({ units, rows }: Batch): Promise<void> {
+  async #scanHere({ units }: Batch): Promise<void> {
     if (!this.#evaluates) return;
     const evaluator = this.#evaluator;
     const scans = this.#listScans(units);
-    this.#memory.reserve(BATCH_ROW_BYTES * rows);
-    const { open, evaluatedRows, textRows } = await scanWholeRuns(scans, this.#classes, evaluator);
-    this.#memory.release(BATCH_ROW_BYTES * rows);
+    const { open, evaluatedRows, textRows } = await this.#memory
+      .child()
+      .use((memory) => scanWholeRuns(scans, this.#classes, evaluator, memory));
     if (evaluatedRows > 0) FAST_PATHS.wholeRuns.uses++;
     this.#evaluates = 2 * textRows <= evaluatedRows;
     this.#keepOpen(units, open);
@@ -195,7 +193,7 @@ export class PartScan {
     let taken = 0;
     const feedThread = async () => {
       while (taken < tasks.length) {
-        const bytes = SHARED_CACHE_BYTES + 2 * BATCH_ROW_BYTES * tasks[taken]!.rows;
+        const bytes = SHARED_CACHE_BYTES + DECODED_ROW_BYTES * tasks[taken]!.rows;
         if (!this.#memory.tryReserveOptional(bytes)) return;
         const task = tasks[taken++]!;
         await this.#attempt(task, (context) => this.#runOnThread(task, threads, context)).finally(
@@ -247,11 +245,8 @@ export class PartScan {
     return { consumers, metric: this.#options!.metric, claim: this.#memory.claim };
   }
 
-  #runHere({ units, rows }: Batch, context: ScanContext): Promise<IndexResult> {
-    return this.#memory.child().use((memory) => {
-      memory.reserve(BATCH_ROW_BYTES * rows);
-      return scanIntoResult(this.#plan, this.#listScans(units), this.#classes, context);
-    });
+  #runHere({ units }: Batch, context: ScanContext): Promise<IndexResult> {
+    return scanIntoResult(this.#plan, this.#listScans(units), this.#classes, context);
   }
 
   async #runOnThread(
