@@ -146,6 +146,10 @@ function superviseWorker(
 async function runWorker({ target, seed, first, end, progress }: Task): Promise<void> {
   const currentInput = new Int32Array(progress);
   const send = (report: WorkerMessage) => parentPort!.postMessage(report);
+  // Compiling the code under test can take a second, which is not the cost of the first input.
+  const warmUp = await TARGETS[target].run(seed, first);
+  if (warmUp.kind === "crashed")
+    send({ kind: "crash", index: first, detail: describeError(warmUp.error) });
   let outcomes: Record<string, number> = {};
   for (let index = first; index < end; index++) {
     Atomics.store(currentInput, 0, index - first);
