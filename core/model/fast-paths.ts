@@ -59,9 +59,9 @@ export const FAST_PATHS = {
   /** The rows of parts are scanned by class of stream, where a query needs their runs whole. */
   wholeRuns: new FastPath({}),
   /**
-   * Other threads scan parts in tasks of this many rows, unless the query has more series. A task
-   * has to create its series, and the main thread to merge them. Results wait for those before them,
-   * so the main thread runs ahead by only so many tasks for each thread. With 0 it waits for the threads.
+   * Other threads scan parts in tasks of `taskRows` rows. With more than `maxSeries` series, merging
+   * the results would cost too much. Results are merged in order, so the main thread runs at most
+   * `tasksAhead` tasks ahead for each thread. With 0 it waits for the other threads.
    */
   indexTasks: new FastPath({ taskRows: 1 << 19, maxSeries: 2048, tasksAhead: 4 }),
   /** Only the blocks that have selected rows are fetched from a large chunk. */

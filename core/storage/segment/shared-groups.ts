@@ -12,7 +12,7 @@ import { GroupReader } from "./group-reader.ts";
 import { IdIndex, type IdLayout } from "./id-index.ts";
 import { readExactly, SectionReader } from "./section-reader.ts";
 
-/** The searches of one query share sections, which are kept only until its groups are dropped. */
+/** The searches of one task may need the same section, so each task has a cache of this size. */
 export const SHARED_CACHE_BYTES = 4 << 20;
 
 interface SharedSegment {

@@ -101,7 +101,6 @@ export class IndexScan {
   bypassReason: string | undefined;
   /** Whether the text of every row is needed, unless its extracted columns are cached. */
   readonly parsesAllText: boolean;
-  readonly #context: ScanContext;
   readonly #evaluator: GroupEvaluator;
   readonly #extractedScans: readonly (SecondPass | undefined)[];
   readonly #threads: ThreadOptions | undefined;
@@ -114,7 +113,6 @@ export class IndexScan {
     context: ScanContext,
     { columnCache, threads }: IndexScanOptions = {},
   ) {
-    this.#context = context;
     this.#evaluator = new GroupEvaluator(consumers, leaves, context);
     this.#threads = threads;
     this.#extractedScans = consumers.map(
@@ -150,12 +148,12 @@ export class IndexScan {
     shorten?: (matchTimesMs: readonly number[]) => ScanBounds,
   ): Promise<void> {
     if (targets.length === 0) return;
-    const { stats } = this.#context;
+    const { stats } = this.#evaluator.context;
     if (this.bypassReason !== undefined)
       return addTextReason(stats, this.bypassReason, targets.length);
     const builder = new SearchUnitBuilder(this.#evaluator.consumers, timeRange);
     builder.addTargets(targets);
-    await this.#context.memory.child().use(async (memory) => {
+    await this.#evaluator.context.memory.child().use(async (memory) => {
       const narrower = new SpanNarrower(stats, memory, { listsMatchTimes: shorten !== undefined });
       const scan = (units: SearchUnit[]) => this.#scanUnits(units, timeRange, narrower, memory);
       const parts = new PartScan(this.#evaluator, this.#threads, memory);
@@ -223,7 +221,8 @@ export class IndexScan {
     const matches = unit.matches ?? (await this.#evaluator.search(group, labelPredicates));
     const possible = matches.map((match) => match.possible).reduce(union);
     if (possible === "none") return undefined;
-    const runs = partRuns?.list(await partRuns.source.listRuns(this.#context), possible) ?? unit;
+    const runs =
+      partRuns?.list(await partRuns.source.listRuns(this.#evaluator.context), possible) ?? unit;
     return findCandidates(runs, matches, possible);
   }
 
@@ -239,7 +238,7 @@ export class IndexScan {
   #commit(evaluated: EvaluatedRows, narrower: SpanNarrower): void {
     const { candidates, batch, timestamps, evaluations } = evaluated;
     const { targets, runs } = candidates;
-    const { stats } = this.#context;
+    const { stats } = this.#evaluator.context;
     const { rows } = batch;
     const textRows = this.#evaluator.aggregate(evaluated);
     // Lines whose text was read are counted where that happens.

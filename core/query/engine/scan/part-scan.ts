@@ -2,12 +2,13 @@
  * Divides the row groups of an ingester's parts into batches for ../groups/whole-runs.ts, and has a large scan
  * use all cores.
  *
- * The first batch is a trial, which shows whether the columns decide most rows, and how many series they
+ * One batch runs first as a trial, which shows whether the columns decide most rows, and how many series they
  * yield. The threads then take batch after batch. So does the calling thread, whose code is compiled and
- * whose cache may have the columns. It finally repeats the batches that are still running, so that a
- * thread which is starting, busy or failing never delays a query.
+ * whose cache may have the columns. It finally repeats the batches that are still running, so that it
+ * never waits for a thread which is starting, busy or failing.
  */
 
+import { toSharedMemory } from "../../../lib/bytes/copy.ts";
 import { lowerBound } from "../../../lib/bytes/lower-bound.ts";
 import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import { deriveSignal } from "../../../lib/concurrency/scheduler.ts";
@@ -277,9 +278,7 @@ export class PartScan {
     return this.#sharedTables.getOrInsertComputed(numbers, () => {
       classifyAll(targets);
       this.#memory.reserve(numbers.byteLength);
-      const copy = new Float64Array(new SharedArrayBuffer(numbers.byteLength));
-      copy.set(numbers);
-      return copy;
+      return new Float64Array(toSharedMemory(new Uint8Array(numbers.buffer)).buffer);
     });
   }
 
