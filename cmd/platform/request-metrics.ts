@@ -2,7 +2,7 @@
  * Wraps gRPC handlers and the memcached, Consul and object store clients to record request metrics.
  * Metric names and labels match Loki's, so that existing dashboards keep working.
  */
-import { PUSH_COLUMNS_PATH, PUSHER } from "../../core/cluster/rpc/methods.ts";
+import { FORWARD_PATH, PUSHER } from "../../core/cluster/rpc/methods.ts";
 import type { Cache } from "../../core/ports/cache.ts";
 import type { KeyValueStore } from "../../core/ports/key-value.ts";
 import { type Meter, NOOP_METER } from "../../core/ports/meter.ts";
@@ -28,7 +28,7 @@ export function meteredHandlers(handlers: RpcHandlers, meter: Meter): RpcHandler
     Object.entries(handlers).map(([path, handler]) => [
       path,
       // Dashboards expect all pushes under Loki's method.
-      meteredHandler(path === PUSH_COLUMNS_PATH ? PUSHER.push.path : path, handler, meter),
+      meteredHandler(path === FORWARD_PATH ? PUSHER.push.path : path, handler, meter),
     ]),
   );
 }

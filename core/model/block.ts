@@ -24,7 +24,24 @@ export interface Block {
   readonly ends: Uint32Array;
   /** True if the lines are not stored in row order in `text`, so that `starts` is not ascending. */
   readonly scattered?: boolean;
-  readonly metadata?: MetadataColumn;
+  readonly metadata?: MetadataColumn | undefined;
+  /** Only the batch of a push has it (see row-range.ts). Reading its `metadata` decodes all rows. */
+  readonly encodedRows?: EncodedRows;
+}
+
+/** Describes a block whose text is its rows in the encoding of the write-ahead log. */
+export interface EncodedRows {
+  /** These four are running totals, and have one element more than there are rows. */
+  readonly offsets: Uint32Array;
+  readonly pairStarts: Uint32Array;
+  /** What the rows add to the size of their chunk. */
+  readonly chunkBytes: Uint32Array;
+  /** The size of the names and values that the client sent. */
+  readonly sentMetadataBytes: Uint32Array;
+  /** The two halves of each row's hash, which digests sum. */
+  readonly hashes: Int32Array;
+  /** Returns the same rows as an ordinary block. */
+  decode(): Block;
 }
 
 export const EMPTY_BLOCK: Block = {

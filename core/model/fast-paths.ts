@@ -1,5 +1,5 @@
 /**
- * The query engine's fast paths: alternatives to a plain path that give the same result with less
+ * The fast paths of pushes and queries: alternatives to a plain path that give the same result with less
  * work. Each has a switch, a counter, and the thresholds that choose it. The differential test
  * varies them and fails if a path is never taken, and scripts/bench/fast-paths.ts measures what
  * each one gains. A path must gain 5% on some whole workload to stay.
@@ -27,6 +27,9 @@ class FastPath<Threshold extends string> {
 }
 
 export const FAST_PATHS = {
+  /** A kernel turns a protobuf push into the rows of the log, and replicas get the received bytes. */
+  pushKernel: new FastPath({}),
+
   /** A search for an ID rules out row groups before any chunk is listed. */
   idFilter: new FastPath({ maxSearches: 8 }),
   /** That search asks one summary of a day's segments. The compactor writes it if there are enough. */

@@ -67,7 +67,8 @@ export function countLineBytes(stream: StreamRows): number {
   return bytes;
 }
 
-function toBlock({ batch, first, end }: RowRange): Block {
+function toBlock({ batch: source, first, end }: RowRange): Block {
+  const batch = source.encodedRows?.decode() ?? source;
   if (end - first === batch.rows) return batch;
   const block = {
     rows: end - first,

@@ -16,7 +16,7 @@ export interface CallOptions {
    */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** Set if the caller compresses the requests of a stream itself. */
+  /** Set if the caller compresses its requests itself. */
   readonly isCompressed?: boolean;
 }
 

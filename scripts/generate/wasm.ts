@@ -10,7 +10,15 @@ import { main as runCompiler } from "assemblyscript/asc";
 export const KERNELS_FILE = join(import.meta.dirname, "../../core/lib/bytes/kernels.gen.ts");
 
 /** The initial memory of each module, in pages of 64 KiB. */
-const MEMORY_PAGES = { crc32c: 1, csv: 1, snappy: 1, scan: 35, tokenize: 56, extract: 72 };
+const MEMORY_PAGES = {
+  crc32c: 1,
+  csv: 1,
+  snappy: 1,
+  scan: 35,
+  tokenize: 56,
+  extract: 72,
+  push: 202,
+};
 /** The kernels allocate nothing, so they need no runtime. */
 const COMPILER_FLAGS = ["-O3", "--runtime", "stub", "--enable", "simd", "--outFile", "kernel.wasm"];
 

@@ -58,8 +58,8 @@ export const HEALTH = {
 };
 
 export const PUSHER = { push: method("/logproto.Pusher/Push", logs.PUSH_REQUEST, EMPTY) };
-/** The same call between lokits members. core/ingest/codec/push-columns.ts describes its request. */
-export const PUSH_COLUMNS_PATH = "/lokits.Ingester/Push";
+/** The same call between lokits members. core/ingest/codec/forwarded-push.ts describes its request. */
+export const FORWARD_PATH = "/lokits.Ingester/Forward";
 
 export const STREAM_DATA = {
   rates: method("/logproto.StreamData/GetStreamRates", EMPTY, logs.STREAM_RATES_RESPONSE),

@@ -5,7 +5,6 @@
  */
 
 import { takeBuffer } from "../../lib/bytes/buffer-pool.ts";
-import { release } from "../../lib/bytes/release.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { snappyDecodeBlock } from "../../lib/compress/snappy.ts";
 import { readBlockSize } from "../../lib/compress/snappy-size.ts";
@@ -18,6 +17,7 @@ import { decodeProtoInSteps } from "./decode-proto.ts";
 import { decodeOtlpJsonInSteps } from "./otlp-json.ts";
 import { decodeOtlpProtoInSteps } from "./otlp-proto.ts";
 import type { OtlpStreamsBuilder } from "./otlp-streams.ts";
+import type { ReceivedBytes } from "./push-kernel.ts";
 import type { RawStream } from "./raw-stream.ts";
 
 export interface PushBody {
@@ -37,6 +37,8 @@ export interface PushBody {
 interface DecompressedBody<T> {
   readonly size: number;
   readonly steps: Steps<T>;
+  /** Set for a protobuf push to Loki's API. */
+  readonly protobuf?: ReceivedBytes;
 }
 
 /** Loki's own limit on a decompressed push. A larger push gets Loki's error text. */
@@ -58,7 +60,8 @@ export async function openBody(
   const bytes = await decodeContentEncoding(body, codecs, maxBytes);
   if (type === "application/json") return { size: bytes.length, steps: decodeJsonInSteps(bytes) };
   const message = decompressSnappy(bytes, maxBytes, body.hold);
-  return { size: message.length, steps: decodeProtoInSteps(message) };
+  const protobuf = { message, compressed: bytes };
+  return { size: message.length, steps: decodeProtoInSteps(message), protobuf };
 }
 
 async function decodeContentEncoding(
@@ -146,9 +149,7 @@ function decompressSnappy(bytes: Uint8Array, maxBytes: number, hold: PushBody["h
       throw new Corrupt("the declared size exceeds snappy's maximum compression ratio");
     if (size > maxBytes) throw tooLarge(size, maxBytes);
     hold?.(size);
-    const decompressed = snappyDecodeBlock(bytes, maxBytes, takeBuffer);
-    release(bytes);
-    return decompressed;
+    return snappyDecodeBlock(bytes, maxBytes, takeBuffer);
   } catch (error) {
     if (!(error instanceof Corrupt)) throw error;
     throw new BadRequest(`snappy: corrupt input${jsonHint(bytes)}`, { cause: error });

@@ -44,8 +44,8 @@ export function decodeProto(body: Uint8Array): RawStream[] {
 }
 
 /** Like `decodeProto`, but decodes incrementally so that the caller can yield between steps. */
-export function decodeProtoInSteps(body: Uint8Array): Steps<RawStream[]> {
-  return new PushReader(body).request();
+export function* decodeProtoInSteps(body: Uint8Array): Steps<RawStream[]> {
+  return yield* new PushReader(body).request();
 }
 
 /**

@@ -7,10 +7,16 @@
  */
 
 import { createJsonLevelReader } from "../../analysis/logfile/json-level.ts";
+import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { endsStep, StepCounter, type Steps } from "../../lib/concurrency/steps.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
 import { fieldLevel, type LevelFieldSettings } from "../../lib/log-format/field-level.ts";
-import { decodeLinePrefix, firstNonEmpty, lineEnd } from "../../lib/log-format/line-fields.ts";
+import {
+  decodeLinePrefix,
+  firstNonEmpty,
+  lineEnd,
+  MAX_INSPECTED_BYTES,
+} from "../../lib/log-format/line-fields.ts";
 import { lineLevel } from "../../lib/log-format/line-level.ts";
 import { levelByName } from "../../lib/log-format/message-level.ts";
 import type { Block } from "../../model/block.ts";
@@ -19,8 +25,9 @@ import type { Labels } from "../../model/labels.ts";
 import { DETECTED_LEVEL, LEVEL_FIELDS, LEVEL_NAMES, LEVEL_WORDS } from "../../model/levels.ts";
 import { BatchStream, type LabelMemo, type PushStream } from "../../model/push.ts";
 import { type RowRange, rangeOf } from "../../model/row-range.ts";
-import { addMetadata, PairAdder } from "./add-metadata.ts";
-import { PushLevelScanner } from "./line-level.ts";
+import type { LevelDetector } from "../codec/push-kernel.ts";
+import { addMetadata, type MetadataLookup, PairAdder } from "./add-metadata.ts";
+import { detectLevelFast, KERNEL_ARGUMENT, PushLevelScanner } from "./line-level.ts";
 
 /** The metadata name of OpenTelemetry's numeric severity. */
 const SEVERITY_NUMBER = "severity_number";
@@ -53,8 +60,9 @@ export function* withLevels(
     const { labels, labelText, memo } = stream;
     const index = result.length;
     const { batch, first, end } = ranges[index]!;
-    const detectInLine = settings.discoverLogFormats
-      ? createFormatDetector(batch, settings)
+    const detectFormat = settings.discoverLogFormats && createFormatDetector(batch.text, settings);
+    const detectInLine = detectFormat
+      ? (row: number) => detectFormat(batch.starts[row]!, lineEnd(batch, row))
       : (row: number) =>
           scanner.get(index, row) ?? detectLevel(decodeLinePrefix(batch, row), settings);
     const streamLevel = findStreamLevel(labels, fields, memo);
@@ -71,17 +79,7 @@ export function* withLevels(
       result.push(new BatchStream({ batch: adder.result, first, end }, labels, labelText));
     } else {
       const rows = yield* addMetadata(stream.rows, (row, lookup) => {
-        const name = streamLevel ?? firstNonEmpty(fields, (name) => lookup(name) ?? "");
-        const byNumber = severityToLevel(lookup(SEVERITY_NUMBER));
-        // Loki keeps a name that it does not know, such as `SEVERE`, which `level=error` would miss.
-        const known =
-          settings.discoverLogFormats && name !== undefined
-            ? (LEVEL_NAMES.get(name.toLowerCase()) ??
-              (byNumber === "unknown" ? undefined : byNumber) ??
-              levelByName(name))
-            : undefined;
-        const level =
-          lookup(DETECTED_LEVEL) ?? known ?? name ?? byNumber ?? detectInLine(first + row);
+        const level = findStatedLevel(streamLevel, lookup, settings) ?? detectInLine(first + row);
         return [[DETECTED_LEVEL, normalizeLevel(level)]];
       });
       result.push({ labels, labelText, rows });
@@ -89,6 +87,55 @@ export function* withLevels(
     if (counter.endsStep(end - first)) yield;
   }
   return result;
+}
+
+/** Returns what the push kernel needs to give the results of `withLevels` for a protobuf message. */
+export function createLevelDetector(
+  message: Uint8Array,
+  settings: LevelSettings,
+  getStream: () => LabelMemo & { readonly labels: Labels },
+): LevelDetector {
+  const fields = settings.logLevelFields;
+  const readLabel = () => findStreamLevel(getStream().labels, fields, getStream());
+  const detectInLine = settings.discoverLogFormats
+    ? createFormatDetector(message, settings)
+    : (start: number, end: number) =>
+        detectLevelFast(message, start, end) ??
+        detectLevel(fromUtf8(message, start, end), settings);
+  return {
+    names: STATING_NAMES.getOrInsertComputed(fields, () => [SEVERITY_NUMBER, ...fields]),
+    keywords: settings.discoverLogFormats ? undefined : KERNEL_ARGUMENT,
+    ofStream() {
+      const level = readLabel();
+      return level === undefined ? undefined : normalizeLevel(level);
+    },
+    ofRow(start, end, lookup) {
+      const stated = lookup && findStatedLevel(readLabel(), lookup, settings);
+      return normalizeLevel(
+        stated ?? detectInLine(start, Math.min(end, start + MAX_INSPECTED_BYTES)),
+      );
+    },
+  };
+}
+
+const STATING_NAMES = new WeakMap<readonly string[], readonly string[]>();
+
+/** Returns the level in a row's metadata or in its stream's labels, if there is one. */
+function findStatedLevel(
+  streamLevel: string | undefined,
+  lookup: MetadataLookup,
+  settings: LevelSettings,
+): string | undefined {
+  const detected = lookup(DETECTED_LEVEL);
+  if (detected !== undefined) return detected;
+  const field = firstNonEmpty(settings.logLevelFields, (name) => lookup(name) ?? "");
+  const byNumber = severityToLevel(lookup(SEVERITY_NUMBER));
+  const name = streamLevel ?? field;
+  if (!settings.discoverLogFormats || name === undefined || (field ?? byNumber) === undefined)
+    return name ?? byNumber;
+  // Loki keeps a name that it does not know, such as `SEVERE`, which `level=error` would miss.
+  const numbered = byNumber === "unknown" ? undefined : byNumber;
+  return LEVEL_NAMES.get(name.toLowerCase()) ?? numbered ?? levelByName(name) ?? name;
 }
 
 const CHECKED_SYMBOLS = new Int32Array(32);
@@ -116,18 +163,19 @@ function findStreamLevel(labels: Labels, fields: readonly string[], memo?: Label
   return level;
 }
 
-/** Returns a function that detects a row's level as in a log file. Configured fields come first. */
-function createFormatDetector(block: Block, settings: LevelFieldSettings): (row: number) => string {
+/** Returns a function that detects a line's level as in a log file. Configured fields come first. */
+function createFormatDetector(
+  text: Uint8Array,
+  settings: LevelFieldSettings,
+): (start: number, end: number) => string {
   if (!hasDefaultFields(settings)) {
-    return (row) => {
-      const line = decodeLinePrefix(block, row);
+    return (start, end) => {
+      const line = fromUtf8(text, start, end);
       return fieldLevel(line, settings, lineLevel(line));
     };
   }
-  const readJsonLevel = createJsonLevelReader(block.text);
-  return (row) =>
-    readJsonLevel(block.starts[row]!, lineEnd(block, row)) ??
-    lineLevel(decodeLinePrefix(block, row));
+  const readJsonLevel = createJsonLevelReader(text);
+  return (start, end) => readJsonLevel(start, end) ?? lineLevel(fromUtf8(text, start, end));
 }
 
 function hasDefaultFields({ logLevelFields, logLevelFromJsonMaxDepth }: LevelFieldSettings) {

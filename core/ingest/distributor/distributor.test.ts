@@ -33,7 +33,8 @@ function setup({
   const pusher = {
     ...(returnsRows && { returnsRows }),
     push: (_: unknown, streams: readonly PushStream[]) => {
-      forwarded.push(streams[0]!);
+      // The rows may be decoded only while the push lasts.
+      forwarded.push({ ...streams[0]!, rows: streams[0]!.rows });
       return ingesterResponse;
     },
   };

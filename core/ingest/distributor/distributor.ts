@@ -5,6 +5,7 @@
  */
 
 import { returnBuffer } from "../../lib/bytes/buffer-pool.ts";
+import { release } from "../../lib/bytes/release.ts";
 import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
@@ -14,6 +15,7 @@ import {
   StepCounter,
   type Steps,
 } from "../../lib/concurrency/steps.ts";
+import { lineBytes } from "../../model/block.ts";
 import { BadRequest, LimitExceeded, withSettingName } from "../../model/errors.ts";
 import type { Limits, LimitsProvider } from "../../model/limits.ts";
 import { BatchStream, type PushStream } from "../../model/push.ts";
@@ -29,11 +31,13 @@ import { openBody, openOtlpBody, type PushBody } from "../codec/body.ts";
 import { sharedLabelCache } from "../codec/label-cache.ts";
 import { compileOtlpRules } from "../codec/otlp-rules.ts";
 import { OtlpStreamsBuilder } from "../codec/otlp-streams.ts";
+import type { PlainPush, ReceivedBytes } from "../codec/push-kernel.ts";
 import type { RawStream } from "../codec/raw-stream.ts";
 import { withServiceName } from "../codec/service-name.ts";
 import { withLevels } from "./detect-level.ts";
 import { addDiscoveredFields } from "./discover-fields.ts";
 import { keepEqualLines } from "./equal-lines.ts";
+import { checkPlainPush } from "./plain-push.ts";
 import { RateLimiter } from "./rate-limit.ts";
 import {
   countAccepted,
@@ -44,7 +48,7 @@ import {
 import { ingestionBlocked } from "./rejections.ts";
 import { COPIES_PER_REPLICA, STREAM_OVERHEAD_BYTES } from "./ring-pusher.ts";
 import { StreamSharder, shardByTime } from "./shard-streams.ts";
-import { type ValidationResult, validate } from "./validate.ts";
+import { type ValidationContext, type ValidationResult, validate } from "./validate.ts";
 
 export interface DistributorOptions {
   readonly pusher: Pusher;
@@ -84,6 +88,7 @@ interface DecompressedBody {
   readonly size: number;
   /** Nothing is decoded until these steps run. */
   readonly decode: Steps<PushStream[]>;
+  readonly protobuf?: ReceivedBytes | undefined;
 }
 
 interface ProcessedPush {
@@ -197,33 +202,40 @@ export class Distributor {
     const runSteps = body.size <= MAX_UNPACED_BYTES ? runStepsSync : runStepsPaced;
 
     await reserveDecoded?.(body.size * (DECODED_COPIES + COPIES_PER_REPLICA * remoteReplicas));
-    const streams = await runSteps(body.decode, pacer);
+    const context = { tenant, limits, now: clock.now(), meter };
+    const plain = body.protobuf && this.#checkPlain(body.protobuf, context);
+    const streams = plain?.streams ?? (await runSteps(body.decode, pacer));
     await reserveDecoded?.(STREAM_OVERHEAD_BYTES * streams.length);
     // All streams of a push share one text buffer, so any of them gives it.
     const buffer = streams[0] && rangeOf(streams[0]).batch.text;
     countReceived(meter, tenant, streams, limits);
     if (this.#isBlocked(tenant, streams, limits)) return { buffer, result: EMPTY_RESULT };
 
-    const context = { tenant, limits, now: clock.now(), meter };
-    const validated = await runSteps(validate(streams, context), pacer);
+    const validated = plain ? acceptAll(plain) : await runSteps(validate(streams, context), pacer);
     if (validated.streams.length > 0) this.#applyRateLimit(tenant, limits, validated);
 
-    const enriched = await runSteps(addDiscoveredMetadata(validated.streams, limits), pacer);
-    // Under ordered writes, a moved line would get the next push's lines of its time rejected.
-    const distinct = limits.unorderedWrites
-      ? await runSteps(keepEqualLines(enriched), pacer)
-      : enriched;
+    const distinct = plain ? streams : await runSteps(complete(validated.streams, limits), pacer);
     const sharded = this.#shard(tenant, distinct, limits);
     await pacer.step();
 
     return { buffer, result: this.#forward(tenant, sharded, limits, validated) };
   }
 
+  /** Also frees the buffers that neither path needs any more. */
+  #checkPlain(received: ReceivedBytes, context: ValidationContext): PlainPush | undefined {
+    const { remoteReplicas = 0 } = this.#options;
+    const plain = checkPlainPush(received, context, remoteReplicas > 0);
+    if (plain?.batch.received !== undefined) return plain;
+    release(received.compressed);
+    if (plain !== undefined) returnBuffer(received.message);
+    return plain;
+  }
+
   async #decompress({ format, body, limits }: Push, maxBytes: number): Promise<DecompressedBody> {
     const { codecs, clock } = this.#options;
     if (format === "loki") {
-      const { size, steps } = await openBody(body, codecs, maxBytes);
-      return { size, decode: this.#decodeLoki(steps, limits) };
+      const { size, steps, protobuf } = await openBody(body, codecs, maxBytes);
+      return { size, decode: this.#decodeLoki(steps, limits), protobuf };
     }
     const builder = new OtlpStreamsBuilder(compileOtlpRules(limits.otlp), clock.now());
     const { size, steps } = await openOtlpBody(body, builder, codecs, maxBytes);
@@ -327,6 +339,11 @@ const EMPTY_RESULT: ValidationResult = {
   rejectedLines: 0,
 };
 
+function acceptAll({ streams, batch }: PlainPush): ValidationResult {
+  const bytes = lineBytes(batch) + batch.sentMetadataBytes[batch.rows]!;
+  return { streams, lines: batch.rows, bytes, rejection: undefined, rejectedLines: 0 };
+}
+
 /**
  * Adds an ingester's rejection to the validation result. If validation also rejected entries, the
  * ingester's status wins and its message comes first, because Loki reports only the ingester's.
@@ -346,6 +363,13 @@ function mergeRejection(rejection: BadRequest, validated: ValidationResult): Val
         ? rejection
         : new BadRequest(`${message}\n${validationError.message}`, { status }),
   };
+}
+
+/** Makes the changes that valid streams need before they are stored. */
+function* complete(streams: readonly PushStream[], limits: Limits): Steps<readonly PushStream[]> {
+  const enriched = yield* addDiscoveredMetadata(streams, limits);
+  // Under ordered writes, a moved line would get the next push's lines of its time rejected.
+  return limits.unorderedWrites ? yield* keepEqualLines(enriched) : enriched;
 }
 
 /**

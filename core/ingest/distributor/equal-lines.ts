@@ -13,6 +13,7 @@ import type { PushStream } from "../../model/push.ts";
 import { type RowRange, rangeOf } from "../../model/row-range.ts";
 import { sameLine, separateDuplicates } from "../../storage/chunk/deduplicate.ts";
 import { concatenate } from "../../storage/chunk/merge.ts";
+import type { PlainPush } from "../codec/push-kernel.ts";
 
 /** Returns each stream once, with its repeats moved. It changes timestamps in place. */
 export function* keepEqualLines(pushed: readonly PushStream[]): Steps<readonly PushStream[]> {
@@ -26,13 +27,21 @@ export function* keepEqualLines(pushed: readonly PushStream[]): Steps<readonly P
   return streams;
 }
 
-/** Joins the rows of a stream that is listed several times. Some clients list it for each line. */
-function* joinListings(pushed: readonly PushStream[]): Steps<readonly PushStream[]> {
-  if (pushed.length < 2) return pushed;
+/** Returns false only if `keepEqualLines` would change nothing. */
+export function mayHaveEqualLines({ streams, hasTies }: PlainPush): boolean {
+  return repeatsStream(streams) || (hasTies && streams.some(mayHaveRepeats));
+}
+
+function repeatsStream(pushed: readonly PushStream[]): boolean {
+  if (pushed.length < 2) return false;
   const labelTexts = new Set<string>();
   for (const { labelText } of pushed) labelTexts.add(labelText);
-  if (labelTexts.size === pushed.length) return pushed;
+  return labelTexts.size < pushed.length;
+}
 
+/** Joins the rows of a stream that is listed several times. Some clients list it for each line. */
+function* joinListings(pushed: readonly PushStream[]): Steps<readonly PushStream[]> {
+  if (!repeatsStream(pushed)) return pushed;
   const listingsByLabels = new Map<string, PushStream[]>();
   for (const stream of pushed) {
     const listings = listingsByLabels.get(stream.labelText);

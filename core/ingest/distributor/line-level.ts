@@ -6,8 +6,9 @@
 import { scanRows, UNDECIDED } from "../../lib/bytes/scan-kernel.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { lineEnd } from "../../lib/log-format/line-fields.ts";
-import { LEVEL_NAMES, LEVEL_WORDS, LEVELS } from "../../model/levels.ts";
+import { LEVEL_NAMES, LEVEL_WORDS } from "../../model/levels.ts";
 import type { RowRange } from "../../model/row-range.ts";
+import { FIXED_LEVELS } from "../codec/push-kernel.ts";
 
 /** Bit flags that classify bytes. */
 const LEFT_DELIMITER = 1;
@@ -98,8 +99,7 @@ function matchLevelName(text: Uint8Array, at: number, end: number): LevelSpellin
   return undefined;
 }
 
-const LEVELS_BY_CODE = ["unknown", ...LEVELS];
-const KERNEL_ARGUMENT = encodeKernelArgument();
+export const KERNEL_ARGUMENT = encodeKernelArgument();
 const MAX_SCANNED_ROWS = 1024;
 /** The kernel's input. It is consumed before any other push can run. */
 const scanned = {
@@ -116,7 +116,7 @@ export class PushLevelScanner {
   readonly #ranges: readonly RowRange[];
   /** For each range, what to add to a row's number in its batch to get that among all rows. */
   readonly #offsets: number[] = [];
-  /** The results for the rows from `#firstRow` on: an index into `LEVELS_BY_CODE`, or UNDECIDED. */
+  /** The results for the rows from `#firstRow` on: an index into `FIXED_LEVELS`, or UNDECIDED. */
   readonly #codes: number[] = [];
   #firstRow = 0;
 
@@ -137,7 +137,7 @@ export class PushLevelScanner {
       this.#scanFrom(index, row);
     }
     const code = this.#codes[position - this.#firstRow]!;
-    if (code !== UNDECIDED) return LEVELS_BY_CODE[code];
+    if (code !== UNDECIDED) return FIXED_LEVELS[code];
     const { batch: block } = this.#ranges[index]!;
     return detectLevelFast(block.text, block.starts[row]!, lineEnd(block, row));
   }
@@ -174,7 +174,7 @@ function encodeKernelArgument(): Uint8Array {
   const argument = new Uint8Array(namesOffset + 16 * (LEVEL_SPELLINGS.length + 1));
   argument.set(BYTE_FLAGS, 48);
   LEVEL_SPELLINGS.forEach(({ bytes, level, isWord }, index) => {
-    const code = LEVELS_BY_CODE.indexOf(level);
+    const code = FIXED_LEVELS.indexOf(level);
     for (let letter = 0; letter < 3; letter++)
       argument[16 * letter + (bytes[letter]! & 15)]! |= 1 << (code & 7);
     argument.set([bytes.length, code, Number(isWord), ...bytes], namesOffset + 16 * index);

@@ -6,7 +6,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RECORDED_VERSIONS, recordedCalls } from "../../../fixtures/grpc/calls.ts";
 import { pushStream, type RowTuple, toRowTuples } from "../../../fixtures/push/rows.ts";
-import { PUSH_COLUMNS_PATH, PUSHER } from "../../cluster/rpc/methods.ts";
+import { FORWARD_PATH, PUSHER } from "../../cluster/rpc/methods.ts";
+import { snappyEncodeBlock } from "../../lib/compress/snappy.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import type { Pusher } from "../../ports/pusher.ts";
@@ -16,7 +17,7 @@ import { SimRpc } from "../../sim/rpc.ts";
 import { decodeProto } from "../codec/decode-proto.ts";
 import { encodePush } from "../codec/encode-proto.ts";
 import { LabelCache } from "../codec/label-cache.ts";
-import { decodeColumns } from "../codec/push-columns.ts";
+import { encodePlainPush } from "../codec/push-kernel.ts";
 import { createRemotePushers } from "./push-client.ts";
 
 test("recorded pushes re-encode to identical bytes", () => {
@@ -50,7 +51,7 @@ test("negative and extreme timestamps round-trip exactly", () => {
 });
 
 for (const [peerKind, options, paths] of [
-  ["lokits", { path: PUSH_COLUMNS_PATH, decode: decodeColumns }, ["ours", "ours", "ours"]],
+  ["lokits", { path: FORWARD_PATH }, ["ours", "ours", "ours"]],
   ["Loki", {}, ["ours", "Loki's", "Loki's", "ours", "Loki's"]],
 ] as const) {
   test(`a push reaches an ingester of ${peerKind}, and reports how many lines were rejected`, async () => {
@@ -80,9 +81,10 @@ for (const [peerKind, options, paths] of [
     const pusher = createRemotePushers(clock, 5000)(peer, "ingester");
     for (const pauseMs of [0, 60_000, 0]) {
       const stream = pushStream({ a: "b" }, rows);
-      const pushed = pusher.push(SINGLE_TENANT, [stream]);
-      // The caller may reuse its buffer at once.
-      stream.rows.text.fill(0);
+      const message = encodePush([stream]);
+      const received = { message, compressed: snappyEncodeBlock(message) };
+      const { streams } = encodePlainPush(message, { readLabels: () => stream, received })!;
+      const pushed = pusher.push(SINGLE_TENANT, streams);
       await assert.rejects(pushed, { message: text, status: 429, entries: 2 });
       await clock.advance(pauseMs);
     }

@@ -133,6 +133,8 @@ export function observeLineSizes(meter: Meter, streams: readonly PushStream[]): 
 /** Bytes of the names and values of structured metadata. */
 export function countMetadataBytes(stream: StreamRows): number {
   const { batch, first, end } = rangeOf(stream);
+  const sent = batch.encodedRows?.sentMetadataBytes;
+  if (sent !== undefined) return sent[end]! - sent[first]!;
   if (batch.metadata === undefined) return 0;
   let bytes = 0;
   for (let row = first; row < end; row++) bytes += metadataBytes(batch.metadata, row);

@@ -20,10 +20,7 @@ export interface RingPusherDeps {
   readonly ring: Ring;
   /** The ring without its LEAVING members, for a push that fails because of them. */
   readonly remainingRing?: Ring;
-  /**
-   * Returns the client for an ingester. The client must copy the rows it needs before its first
-   * await, because a push may be acknowledged while one replica's write is still in flight.
-   */
+  /** Returns the client for an ingester. It may read the rows after the push has been acknowledged. */
   readonly getPusher: (instance: RingInstance) => Pusher;
   readonly clock: Clock;
   readonly meter: Meter;

@@ -21,6 +21,7 @@ import type { Meter } from "../../ports/meter.ts";
 import { sameLine } from "../../storage/chunk/deduplicate.ts";
 import { metadataBytes } from "../../storage/chunk/metadata-bytes.ts";
 import { compactSymbols, pickRows } from "../../storage/chunk/sort.ts";
+import { type EntryLimits, MAX_PLAIN_BYTES } from "../codec/push-kernel.ts";
 import { Policies } from "./policies.ts";
 import { countDiscarded, countMetadataBytes } from "./received-metrics.ts";
 import {
@@ -52,9 +53,16 @@ export interface ValidationResult {
   readonly rejectedLines: number;
 }
 
+export interface ValidationContext {
+  readonly tenant: Tenant;
+  readonly limits: Limits;
+  readonly now: bigint;
+  readonly meter: Meter;
+}
+
 export function* validate(
   pushed: readonly PushStream[],
-  context: { tenant: Tenant; limits: Limits; now: bigint; meter: Meter },
+  context: ValidationContext,
 ): Steps<ValidationResult> {
   const validation = new Validation(context);
   const streams: PushStream[] = [];
@@ -179,6 +187,17 @@ class Validation {
 
 // Validates the labels and the policy of a pushed stream.
 
+export function hasValidLabels(
+  { labels, labelText, memo }: Omit<PushStream, "rows">,
+  { tenant, limits, now }: ValidationContext,
+): boolean {
+  if (memo?.validUnder === limits) return true;
+  const rules = { limits, tenant, policies: new Policies(limits), nowMs: nsToMs(now) };
+  if (validateLabels(labels, labelText, rules) !== undefined) return false;
+  if (memo !== undefined) memo.validUnder = limits;
+  return true;
+}
+
 /** Returns why the whole stream is rejected, or undefined if it is valid. */
 function validateLabels(
   labels: Labels,
@@ -238,6 +257,19 @@ const EARLIEST_TIME = -(2n ** 63n);
 const SCRATCH_TIMES = new BigInt64Array(2);
 const SCRATCH_HALVES = toLanes(SCRATCH_TIMES);
 
+/** Returns the limits of `EntryValidator` in the form that the push kernel takes. */
+export function getEntryLimits(limits: Limits, now: bigint): EntryLimits {
+  const orAny = (limit: number): number => Math.min(limit || MAX_PLAIN_BYTES, MAX_PLAIN_BYTES);
+  const age = BigInt(limits.rejectOldSamplesMaxAgeMs) * NS_PER_MS;
+  return {
+    oldest: limits.rejectOldSamples ? now - age : EARLIEST_TIME,
+    newest: now + BigInt(limits.creationGracePeriodMs) * NS_PER_MS,
+    lineBytes: orAny(limits.maxLineSize),
+    pairs: limits.allowStructuredMetadata ? orAny(limits.maxStructuredMetadataEntriesCount) : 0,
+    metadataBytes: orAny(limits.maxStructuredMetadataSize),
+  };
+}
+
 /** A tenant's limits, with the time bounds precomputed for one push. */
 class EntryValidator {
   readonly limits: Limits;
@@ -248,9 +280,7 @@ class EntryValidator {
 
   constructor(limits: Limits, now: bigint) {
     this.limits = limits;
-    const age = BigInt(limits.rejectOldSamplesMaxAgeMs) * NS_PER_MS;
-    this.oldest = limits.rejectOldSamples ? now - age : EARLIEST_TIME;
-    this.newest = now + BigInt(limits.creationGracePeriodMs) * NS_PER_MS;
+    ({ oldest: this.oldest, newest: this.newest } = getEntryLimits(limits, now));
     SCRATCH_TIMES[0] = this.oldest;
     SCRATCH_TIMES[1] = this.newest;
     this.#bounds = SCRATCH_HALVES.slice();

@@ -58,7 +58,7 @@ function findSliceEnd(
   maxWeight: number,
 ): { end: number; weight: number } {
   const { starts, ends } = rows;
-  const pairStarts = rows.metadata?.pairStarts;
+  const pairStarts = (rows.encodedRows ?? rows.metadata)?.pairStarts;
   let end = first;
   let weight = 0;
   for (; end < rangeEnd && weight < maxWeight; end++) {

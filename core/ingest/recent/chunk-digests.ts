@@ -32,12 +32,13 @@ export class ChunkDigests implements Digest {
 
   /** A `sign` of -1 takes back rows that were added before. */
   addRows({ batch, first, end }: RowRange, sign: 1 | -1 = 1): void {
-    const hashes = hashRows(batch, first, end);
+    const hashes = batch.encodedRows?.hashes ?? hashRows(batch, first, end);
     const { lanes } = getViews(batch);
     this.#rows += sign * (end - first);
     const { a, b } = this;
     let firstMs = Number.POSITIVE_INFINITY;
-    for (let row = first, position = 0; row < end; row++, position += 2) {
+    let position = batch.encodedRows === undefined ? 0 : 2 * first;
+    for (let row = first; row < end; row++, position += 2) {
       const timeMs = toMsCeil(lanes[2 * row]!, lanes[2 * row + 1]! | 0);
       this.#add(timeMs, sign * hashes[position]!, sign * hashes[position + 1]!);
       firstMs = Math.min(firstMs, timeMs);

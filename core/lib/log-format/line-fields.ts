@@ -7,7 +7,7 @@ import type { Block } from "../../model/block.ts";
 import { fromUtf8 } from "../bytes/text.ts";
 
 /** Only this many bytes of a line are inspected. */
-const MAX_INSPECTED_BYTES = 16_384;
+export const MAX_INSPECTED_BYTES = 16_384;
 
 /** Returns the text of a line, cut off after `MAX_INSPECTED_BYTES`. */
 export function decodeLinePrefix(block: Block, row: number): string {

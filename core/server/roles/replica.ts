@@ -14,7 +14,7 @@ import { callUnary, handleUnary } from "../../cluster/rpc/call.ts";
 import { asTenant } from "../../cluster/rpc/call-metadata.ts";
 import { findHandler } from "../../cluster/rpc/dispatch.ts";
 import type { Method } from "../../cluster/rpc/methods.ts";
-import { PUSH_COLUMNS_PATH, PUSHER, REPLICA } from "../../cluster/rpc/methods.ts";
+import { FORWARD_PATH, PUSHER, REPLICA } from "../../cluster/rpc/methods.ts";
 import type { ReplicaStatus } from "../../cluster/rpc/replica.ts";
 import { isUnimplemented } from "../../cluster/rpc/status.ts";
 import type { IngesterLifecycle } from "../../ingest/ingester/lifecycle.ts";
@@ -299,7 +299,7 @@ export class Replica {
     });
     return {
       ...wrapPush(PUSHER.push.path),
-      ...wrapPush(PUSH_COLUMNS_PATH),
+      ...wrapPush(FORWARD_PATH),
       ...handleUnary(REPLICA.join, async (member) => {
         const known = { roster: this.#roster.list(), retired: this.#roster.listRetired() };
         const callerStartCount = this.#startCounts.get(member.id) ?? 0;

@@ -238,7 +238,7 @@ const STORAGE: readonly FamilyDefinition[] = [
     lokits_ingester_chunks_stored_by_replicas_total:
       "Chunks whose lines another replica had stored, by `comparison`: `digest`, or `lines` if the stored chunks had to be read.",
     lokits_query_fast_paths_total:
-      "Uses of a fast path of the query engine. The paths may differ between releases.",
+      "Uses of a fast path of pushes or queries. The paths may differ between releases.",
     lokits_segment_lookups_total: "Chunks that queries looked up in index segments.",
     lokits_segment_written_bytes_total: "Bytes of index segments written.",
     lokits_segments_written_total: "Index segments written.",

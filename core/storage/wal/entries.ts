@@ -27,12 +27,17 @@ export class RowWriter {
 
   /** Writes a stream's row count and rows. */
   write({ batch, first, end }: RowRange): void {
-    const { starts, ends, metadata } = batch;
+    const { starts, ends, encodedRows: encoded } = batch;
     const out = this.#out;
     // Each timestamp is viewed as two 32-bit words, low word first.
     const { lanes: timeWords, text } = getViews(batch);
-    if (metadata !== undefined) this.#metadataWriter.useSymbols(metadata.symbols);
     out.uvarint(end - first);
+    if (encoded !== undefined) {
+      out.copy(text, encoded.offsets[first]!, encoded.offsets[end]!);
+      return;
+    }
+    const { metadata } = batch;
+    if (metadata !== undefined) this.#metadataWriter.useSymbols(metadata.symbols);
     for (let row = first; row < end; row++) {
       out.varint64From(timeWords, row);
       out.uvarint(ends[row]! - starts[row]!);

@@ -45,6 +45,7 @@ const BULK_ERRORS = lines('{app="bulk"} |= "error"');
  * "files" is files.test.ts.
  */
 const PROBES: Record<FastPathName, readonly [setup: string, TestRequest]> = {
+  pushKernel: ["small-parts", COUNT],
   idFilter: ["indexed", ABSENT_ID],
   idSummary: ["long-range", ABSENT_ID],
   chunkRuns: ["long-range", graph('sum(count_over_time({app="small"} [30m]))')],

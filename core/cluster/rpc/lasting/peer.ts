@@ -72,7 +72,7 @@ class LastingPeer implements RpcPeer {
     const call = new OutgoingCall(stream, options, this.#deps.clock);
     try {
       const minBytes = this.#deps.compresses ? MIN_COMPRESSED_BYTES : LARGE_BYTES;
-      const isCompressed = request.length >= minBytes;
+      const isCompressed = request.length >= minBytes && !options.isCompressed;
       const { encoding, bytes } = isCompressed
         ? await compressOnce(request, this.#deps)
         : { encoding: ENCODINGS.none, bytes: request };

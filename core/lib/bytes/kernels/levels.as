@@ -21,7 +21,7 @@ export function keywordLevel(count: i32, shift: i32): void {
 }
 
 @inline
-function findLevel(start: i32, end: i32): i64 {
+export function findLevel(start: i32, end: i32): i64 {
   let keyword = 0;
   let value = 0;
   for (let block = start; block + 1 < end; block += 16) {

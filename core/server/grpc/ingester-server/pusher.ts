@@ -1,31 +1,36 @@
 /** The gRPC handler for `Pusher/Push`, through which distributors send log lines to an ingester. */
 
 import { getPushTenant } from "../../../cluster/rpc/call-metadata.ts";
-import { PUSHER } from "../../../cluster/rpc/methods.ts";
+import { FORWARD_PATH, PUSHER } from "../../../cluster/rpc/methods.ts";
 import { toRpcFailure } from "../../../cluster/rpc/status.ts";
 import { decodeProto } from "../../../ingest/codec/decode-proto.ts";
+import { openForwarded } from "../../../ingest/codec/forwarded-push.ts";
 import { sharedLabelCache } from "../../../ingest/codec/label-cache.ts";
-import { keepEqualLines } from "../../../ingest/distributor/equal-lines.ts";
+import { encodePlainPush, type StreamLabels } from "../../../ingest/codec/push-kernel.ts";
+import { keepEqualLines, mayHaveEqualLines } from "../../../ingest/distributor/equal-lines.ts";
+import { returnBuffer } from "../../../lib/bytes/buffer-pool.ts";
 import { MemoryBudget } from "../../../lib/concurrency/memory-budget.ts";
 import { runStepsSync } from "../../../lib/concurrency/steps.ts";
-import { BatchStream } from "../../../model/push.ts";
+import { EMPTY_BLOCK } from "../../../model/block.ts";
+import { FAST_PATHS } from "../../../model/fast-paths.ts";
+import { BatchStream, type PushStream } from "../../../model/push.ts";
+import { rangeOf } from "../../../model/row-range.ts";
 import type { Tenant } from "../../../model/tenant.ts";
 import type { Pusher } from "../../../ports/pusher.ts";
-import type { RpcHandlers } from "../../../ports/rpc.ts";
+import { RPC_CODES, RpcFailure, type RpcHandlers } from "../../../ports/rpc.ts";
 
 const EMPTY_RESPONSE = new Uint8Array(0);
 /** A push is in memory as a message, as decoded columns and as a WAL record. */
 const COPIES_PER_PUSH = 3;
 
 /**
- * Returns the push handler. The decoded rows point into the request's bytes, which avoids copying
- * the lines. A push that does not fit in memory is rejected, and the distributor retries it.
+ * Returns the handler for Loki's call or, with `FORWARD_PATH`, for that of lokits members. A push that
+ * does not fit in memory is rejected, and the distributor retries it.
  */
 export function servePusher(
   pusher: Pusher,
   {
     path = PUSHER.push.path,
-    decode = (bytes: Uint8Array) => decodeProto(bytes),
     memory = new MemoryBudget().holder("pushes"),
     resolveLabels = fromCache,
     keepsEqualLines = (_tenant: Tenant): boolean => false,
@@ -34,23 +39,27 @@ export function servePusher(
   return {
     [path]: {
       unary: async (bytes, call) => {
-        const reservedBytes = COPIES_PER_PUSH * bytes.length;
         const reservation = memory.createReservation();
         try {
+          const forwarded = path === FORWARD_PATH ? openForwarded(bytes) : undefined;
+          const reservedBytes = COPIES_PER_PUSH * (forwarded?.size ?? bytes.length);
           // A push is always admitted if no other is in progress, so that a large one is not
           // rejected forever.
           if (memory.usedBytes === 0) reservation.forceReserve(reservedBytes);
           else reservation.reserve(reservedBytes);
           const tenant = getPushTenant(call);
           await pusher.gather?.(bytes.length);
-          const streams = decode(bytes).map((raw) => {
-            const { labels, labelText } = resolveLabels(tenant, raw.labelText);
-            return new BatchStream(raw, labels, labelText);
-          });
-          const distinct = keepsEqualLines(tenant)
-            ? runStepsSync(keepEqualLines(streams))
-            : streams;
-          await pusher.push(tenant, distinct);
+          const readLabels = (text: string) => resolveLabels(tenant, text);
+          const streams = forwarded
+            ? forwarded.encode(readLabels)?.streams
+            : decodePush(bytes, readLabels, keepsEqualLines(tenant));
+          // The distributor then uses Loki's call.
+          if (streams === undefined)
+            throw new RpcFailure(RPC_CODES.unimplemented, "cannot read the forwarded push");
+          await pusher.push(tenant, streams);
+          const { encodedRows: encoded, text } =
+            streams.length > 0 ? rangeOf(streams[0]!).batch : EMPTY_BLOCK;
+          if (pusher.returnsRows && encoded !== undefined) returnBuffer(text);
           return EMPTY_RESPONSE;
         } catch (error) {
           throw toRpcFailure(error);
@@ -62,7 +71,21 @@ export function servePusher(
   };
 }
 
-function fromCache(_tenant: Tenant, text: string) {
+function decodePush(
+  bytes: Uint8Array,
+  readLabels: (text: string) => StreamLabels,
+  keepsEqualLines: boolean,
+): readonly PushStream[] {
+  const plain = FAST_PATHS.pushKernel.isEnabled && encodePlainPush(bytes, { readLabels });
+  if (plain && !(keepsEqualLines && mayHaveEqualLines(plain))) return plain.streams;
+  const streams = decodeProto(bytes).map((raw) => {
+    const { labels, labelText } = readLabels(raw.labelText);
+    return new BatchStream(raw, labels, labelText);
+  });
+  return keepsEqualLines ? runStepsSync(keepEqualLines(streams)) : streams;
+}
+
+function fromCache(_tenant: Tenant, text: string): StreamLabels {
   const { labels, text: labelText } = sharedLabelCache.get(text);
   return { labels, labelText };
 }

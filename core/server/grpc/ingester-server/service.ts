@@ -3,13 +3,12 @@
 import { handleBidiStream, handleServerStream, handleUnary } from "../../../cluster/rpc/call.ts";
 import { getCallTenant, LOKITS_QUERIER_KEY, MERGING } from "../../../cluster/rpc/call-metadata.ts";
 import {
+  FORWARD_PATH,
   INGESTER_TENANTS,
-  PUSH_COLUMNS_PATH,
   QUERIER,
   SNAPSHOT,
   STREAM_DATA,
 } from "../../../cluster/rpc/methods.ts";
-import { decodeColumns } from "../../../ingest/codec/push-columns.ts";
 import type { Ingester } from "../../../ingest/ingester/ingester.ts";
 import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
@@ -57,7 +56,7 @@ export function serveIngester(
   };
   return {
     ...servePusher(ingester, pushing),
-    ...servePusher(ingester, { ...pushing, path: PUSH_COLUMNS_PATH, decode: decodeColumns }),
+    ...servePusher(ingester, { ...pushing, path: FORWARD_PATH }),
     ...handleServerStream(QUERIER.query, (request, call) => {
       const querierSortsRows = call.metadata[LOKITS_QUERIER_KEY] === MERGING;
       return querierSortsRows
