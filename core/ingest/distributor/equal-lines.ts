@@ -5,7 +5,7 @@
  */
 
 import { getViews } from "../../lib/bytes/block-views.ts";
-import { compareTimes } from "../../lib/bytes/timestamp-lanes.ts";
+import { compareTimes, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { StepCounter, type Steps } from "../../lib/concurrency/steps.ts";
 import { EMPTY_BLOCK } from "../../model/block.ts";
 import { assert } from "../../model/errors.ts";
@@ -72,8 +72,9 @@ function* joinListings(pushed: readonly PushStream[]): Steps<readonly PushStream
 
 /** Beyond this many lines of one timestamp, hashing them is cheaper than comparing each pair. */
 const MAX_COMPARED_LINES = 16;
+const MAX_SORTED_LINES = 32_768;
 
-/** Rules out most streams without allocating: those in time order, with few lines per timestamp. */
+/** Rules out most streams: those in time order with few lines per timestamp, or without equal times. */
 function mayHaveRepeats({ batch, first, end }: RowRange): boolean {
   if (end - first < 2) return false;
   const { lanes } = getViews(batch);
@@ -81,9 +82,19 @@ function mayHaveRepeats({ batch, first, end }: RowRange): boolean {
   for (let row = first + 1; row < end; row++) {
     const order = compareTimes(lanes, row, lanes, row - 1);
     if (order > 0) tieStart = row;
-    else if (order < 0 || row - tieStart > MAX_COMPARED_LINES) return true;
+    else if (order < 0) return hasEqualTimes(batch.times.slice(first, end));
+    else if (row - tieStart > MAX_COMPARED_LINES) return true;
     for (let other = tieStart; other < row; other++)
       if (sameLine(batch, row, batch, other)) return true;
   }
+  return false;
+}
+
+function hasEqualTimes(times: BigInt64Array): boolean {
+  // Sorting a long stream would not yield.
+  if (times.length > MAX_SORTED_LINES) return true;
+  const lanes = toLanes(times.sort());
+  for (let row = 1; row < times.length; row++)
+    if (compareTimes(lanes, row, lanes, row - 1) === 0) return true;
   return false;
 }
