@@ -8,7 +8,7 @@ import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { BadRequest } from "../../model/errors.ts";
 
 export const QUOTE = 0x22;
-const BACKSLASH = 0x5c;
+export const BACKSLASH = 0x5c;
 const LETTER_U = 0x75;
 
 export class JsonCursor {

@@ -8,7 +8,7 @@
  */
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { sharedTextCache } from "../../lib/bytes/text-cache.ts";
-import { JsonCursor, QUOTE } from "./json-cursor.ts";
+import { BACKSLASH, JsonCursor, QUOTE } from "./json-cursor.ts";
 
 /** The nesting limit for skipped values, which prevents a stack overflow. */
 const MAX_DEPTH = 100;
@@ -91,6 +91,12 @@ export class JsonScanner extends JsonCursor {
 
   /** Reads a string, number or boolean as text, and stores its byte range in `start` and `end`. */
   scalar(what: string): string {
+    this.enterScalar(what);
+    return this.text();
+  }
+
+  /** Like `scalar`, without decoding the text. */
+  enterScalar(what: string): void {
     if (this.peek() === QUOTE) this.string(what);
     else {
       this.start = this.at;
@@ -98,7 +104,6 @@ export class JsonScanner extends JsonCursor {
       this.literal();
       this.end = this.at;
     }
-    return this.text();
   }
 
   /** Returns the next string, or the raw JSON of any other value. */
@@ -138,8 +143,33 @@ export class JsonScanner extends JsonCursor {
     } while (depth > 0 && this.at <= bytes.length);
   }
 
+  /** Returns the bytes of the object that comes next, if one does. It neither validates nor passes it. */
+  peekObject(): Uint8Array | undefined {
+    const { bytes } = this;
+    if (this.peek() !== OPEN_BRACE) return undefined;
+    for (let at = this.at, depth = 0; at < bytes.length; at++) {
+      const byte = bytes[at]!;
+      if (byte === QUOTE) {
+        while (++at < bytes.length && bytes[at] !== QUOTE) if (bytes[at] === BACKSLASH) at++;
+      } else if (byte === OPEN_BRACE) depth++;
+      else if (byte === CLOSE_BRACE && --depth === 0) return bytes.subarray(this.at, at + 1);
+    }
+    return undefined;
+  }
+
   /** Throws unless only whitespace remains. */
   finish(): void {
     if (this.peek() !== -1) throw this.unexpected("nothing after the end");
   }
+}
+
+/** Returns NaN if any byte is not a digit. */
+export function parseDigits(bytes: Uint8Array, start: number, end: number): number {
+  let value = 0;
+  for (let at = start; at < end; at++) {
+    const digit = bytes[at]! - 0x30;
+    if (digit < 0 || digit > 9) return Number.NaN;
+    value = value * 10 + digit;
+  }
+  return value;
 }

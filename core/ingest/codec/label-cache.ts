@@ -1,5 +1,9 @@
-/** Caches parsed label sets by their source text, since clients send the same texts for hours. */
+/**
+ * Caches parsed label sets by their text, since clients send the same ones for hours. For JSON and
+ * OTLP, it also caches what a decoder makes of the bytes that describe a stream, its "source".
+ */
 
+import { decodeLatin1 } from "../../lib/bytes/search.ts";
 import type { MemoryHolder, MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { internLabels } from "../../lib/labels/intern.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
@@ -17,14 +21,31 @@ const ENTRY_OVERHEAD_BYTES = 450;
 /** A longer text is not cached, since it would evict thousands of others. */
 const MAX_CACHED_TEXT_LENGTH = 64 * 1024;
 
+interface CacheEntry {
+  /** Its memory, including the key. */
+  readonly bytes: number;
+  /** Whether the entry was used since the last call of `evictUnused`. */
+  wasUsed: boolean;
+}
+
+export type SourceFormat = "labels" | "otlp json" | "otlp protobuf";
+
+/** The decoder of each format adds its own members. */
+export interface SourceEntry extends CacheEntry {
+  readonly format: SourceFormat | undefined;
+}
+
+/** Returns one character for each byte, or undefined if there are too many to cache. */
+export function toSourceKey(bytes: Uint8Array | undefined): string | undefined {
+  return bytes && bytes.length <= MAX_CACHED_TEXT_LENGTH ? decodeLatin1(bytes) : undefined;
+}
+
 /** A label set with its service name. It is one object, since a push looks up dozens. */
-export interface ResolvedLabels extends ParsedLabels, LabelMemo {
+export interface ResolvedLabels extends ParsedLabels, LabelMemo, CacheEntry {
   /** The label names in which the service name was searched. */
   readonly names: readonly string[];
   /** The labels as they were sent, if they differ. */
   readonly sent: ParsedLabels | undefined;
-  /** Whether the entry was used since the last call of `evictUnused`. */
-  wasUsed: boolean;
 }
 
 const NO_NAMES: readonly string[] = [];
@@ -32,6 +53,7 @@ const NO_NAMES: readonly string[] = [];
 export class LabelCache {
   /** The entries by source text. The oldest is evicted first. */
   readonly #entries = new Map<string, ResolvedLabels>();
+  readonly #sources = new Map<string, SourceEntry>();
   #maxBytes: number;
   #bytes = 0;
   #memory: MemoryReservation | undefined;
@@ -48,9 +70,11 @@ export class LabelCache {
 
   /** Call periodically, so that the labels of ended streams do not accumulate. */
   evictUnused(): void {
-    for (const [text, entry] of this.#entries) {
-      if (!entry.wasUsed) this.#evict(text);
-      entry.wasUsed = false;
+    for (const entries of [this.#entries, this.#sources]) {
+      for (const [key, entry] of entries) {
+        if (!entry.wasUsed) this.#evict(entries, key);
+        entry.wasUsed = false;
+      }
     }
     this.#memory?.resize(this.#bytes);
   }
@@ -76,31 +100,46 @@ export class LabelCache {
       text: named.text,
       names,
       sent: named === sent ? undefined : sent,
+      bytes: estimateEntryBytes(text, sent, named),
       wasUsed: true,
       validUnder: undefined,
       level: undefined,
       levelFields: undefined,
     };
-    if (cached !== undefined) this.#bytes -= estimateEntryBytes(text, cached);
-    if (text.length <= MAX_CACHED_TEXT_LENGTH) this.#insert(text, entry);
+    this.#insert(this.#entries, text, entry);
     return entry;
   }
 
-  #insert(text: string, entry: ResolvedLabels): void {
-    this.#entries.set(text, entry);
-    this.#bytes += estimateEntryBytes(text, entry);
+  findSource(format: SourceFormat, key: string): SourceEntry | undefined {
+    const entry = this.#sources.get(key);
+    if (entry?.format !== format) return undefined;
+    entry.wasUsed = true;
+    return entry;
+  }
+
+  addSource(key: string, entry: SourceEntry): void {
+    this.#insert(this.#sources, key, entry);
+  }
+
+  #insert(entries: Map<string, CacheEntry>, key: string, entry: CacheEntry): void {
+    if (key.length > MAX_CACHED_TEXT_LENGTH) return;
+    this.#bytes += entry.bytes - (entries.get(key)?.bytes ?? 0);
+    entries.set(key, entry);
     if (this.#bytes > this.#maxBytes) {
-      for (const oldest of this.#entries.keys()) {
-        if (this.#bytes <= (1 - EVICTED_FRACTION) * this.#maxBytes) break;
-        this.#evict(oldest);
+      // Sources save less time for their memory, so they go first.
+      for (const full of [this.#sources, this.#entries]) {
+        for (const oldest of full.keys()) {
+          if (this.#bytes <= (1 - EVICTED_FRACTION) * this.#maxBytes) break;
+          this.#evict(full, oldest);
+        }
       }
     }
     this.#memory?.resize(this.#bytes);
   }
 
-  #evict(text: string): void {
-    this.#bytes -= estimateEntryBytes(text, this.#entries.get(text)!);
-    this.#entries.delete(text);
+  #evict(entries: Map<string, CacheEntry>, key: string): void {
+    this.#bytes -= entries.get(key)!.bytes;
+    entries.delete(key);
   }
 }
 
@@ -112,9 +151,8 @@ function parse(text: string): ParsedLabels {
 }
 
 /** Parsed values are slices of the text that was sent. Each other form of that text is a copy. */
-function estimateEntryBytes(text: string, { sent, text: finalText }: ResolvedLabels): number {
-  const isCanonical = (sent?.text ?? finalText) === text;
-  const copies = 1 + Number(!isCanonical) + Number(sent !== undefined);
+function estimateEntryBytes(text: string, sent: ParsedLabels, named: ParsedLabels): number {
+  const copies = 1 + Number(sent.text !== text) + Number(named !== sent);
   return ENTRY_OVERHEAD_BYTES + copies * text.length;
 }
 

@@ -6,8 +6,8 @@
  */
 
 import { fromBase64 } from "../../lib/bytes/binary-text.ts";
-import type { Steps } from "../../lib/concurrency/steps.ts";
-import type { JsonScanner } from "./json-scanner.ts";
+import { OffsetSteps, type Steps } from "../../lib/concurrency/steps.ts";
+import { type JsonScanner, parseDigits } from "./json-scanner.ts";
 import type { TimestampHalves } from "./otlp-record.ts";
 import { setTime } from "./timestamp-column.ts";
 
@@ -16,6 +16,7 @@ const TIME_SCRATCH = new Uint32Array(2);
 
 export class OtlpJsonMemberReader {
   readonly #json: JsonScanner;
+  readonly #steps = new OffsetSteps();
 
   constructor(json: JsonScanner) {
     this.#json = json;
@@ -66,7 +67,7 @@ export class OtlpJsonMemberReader {
     }
   }
 
-  /** Reads a list, yielding after each item. */
+  /** Reads a list, yielding between its items. */
   *readListInSteps(what: string, readItem: () => Steps | undefined): Steps {
     const json = this.#json;
     if (json.skipNull()) return;
@@ -74,7 +75,7 @@ export class OtlpJsonMemberReader {
     for (let index = 0; json.hasItem("]", index); index++) {
       const steps = readItem();
       if (steps) yield* steps;
-      yield;
+      if (this.#steps.endsStep(json.at)) yield;
     }
   }
 
@@ -123,10 +124,15 @@ export class OtlpJsonMemberReader {
 
   /** Reads a nanosecond timestamp given as a string or a number. */
   readTimestamp(): TimestampHalves {
-    const text = this.#json.scalar("nanoseconds");
-    if (!/^\d{1,20}$/.test(text)) throw this.#invalid("decimal nanoseconds");
+    this.#json.enterScalar("nanoseconds");
+    const { bytes, start, end } = this.#json;
     // The last nine digits are the nanoseconds, and the digits before them are the seconds.
-    setTime(TIME_SCRATCH, 0, Number(text.slice(0, -9)), Number(text.slice(-9)));
+    const nanosStart = Math.max(start, end - 9);
+    const seconds = parseDigits(bytes, start, nanosStart);
+    const nanos = parseDigits(bytes, nanosStart, end);
+    if (end === start || end - start > 20 || Number.isNaN(seconds + nanos))
+      throw this.#invalid("decimal nanoseconds");
+    setTime(TIME_SCRATCH, 0, seconds, nanos);
     return [TIME_SCRATCH[0]!, TIME_SCRATCH[1]!];
   }
 

@@ -63,6 +63,11 @@ class OtlpJsonReader {
   }
 
   #readResource(): void {
+    const bytes = this.#json.peekObject();
+    if (bytes !== undefined && this.#builder.beginCachedResource("otlp json", bytes)) {
+      this.#json.at += bytes.length;
+      return;
+    }
     let attributes: OtlpMap = new Map();
     let droppedAttributes = 0;
     this.#members.readObject("a resource", (key) => {

@@ -52,7 +52,7 @@ export const FIELD = {
   item: 1 * 8 + WIRE.bytes,
 } as const;
 
-type ByteRanges = [start: number, end: number][];
+export type ByteRanges = [start: number, end: number][];
 
 /**
  * Reads protobuf values. Each `end` parameter is the end offset of the enclosing message. Invalid

@@ -5,9 +5,9 @@
  */
 
 import type { ByteCursor } from "../../lib/bytes/cursor.ts";
-import type { Steps } from "../../lib/concurrency/steps.ts";
+import { OffsetSteps, type Steps } from "../../lib/concurrency/steps.ts";
 import { BadRequest, Corrupt } from "../../model/errors.ts";
-import { FIELD, ProtoFieldReader } from "./otlp-proto-fields.ts";
+import { type ByteRanges, FIELD, ProtoFieldReader } from "./otlp-proto-fields.ts";
 import { createEmptyRecord, type OtlpRecord } from "./otlp-record.ts";
 import type { OtlpScope, OtlpStreamsBuilder } from "./otlp-streams.ts";
 import { MAX_OTLP_DEPTH, type OtlpMap, type OtlpValue } from "./otlp-value.ts";
@@ -29,6 +29,7 @@ class OtlpProtoReader {
   readonly #proto: ProtoFieldReader;
   readonly #cursor: ByteCursor;
   readonly #builder: OtlpStreamsBuilder;
+  readonly #steps = new OffsetSteps();
 
   constructor(body: Uint8Array, builder: OtlpStreamsBuilder) {
     this.#body = body;
@@ -43,28 +44,34 @@ class OtlpProtoReader {
       const tag = this.#proto.readTag();
       if (tag === FIELD.resourceLogs) yield* this.#readResourceLogs(this.#proto.enterField(end));
       else this.#proto.skip(tag, end);
-      yield;
+      if (this.#steps.endsStep(this.#cursor.offset)) yield;
     }
   }
 
   /** Reads the resource before its records, whatever the field order. */
   *#readResourceLogs(end: number): Steps {
     const { header: resource, children: scopes } = this.#proto.findHeaderAndChildren(end, "scopes");
+    const bytes = resource.length === 1 ? this.#body.subarray(...resource[0]!) : undefined;
+    if (bytes === undefined || !this.#builder.beginCachedResource("otlp protobuf", bytes))
+      this.#readResource(resource);
+    for (const [start, stop] of scopes) {
+      this.#cursor.offset = start;
+      yield* this.#readScopeLogs(stop);
+      if (this.#steps.endsStep(this.#cursor.offset)) yield;
+    }
+    this.#cursor.offset = end;
+  }
+
+  #readResource(ranges: ByteRanges): void {
     const attributes = new Map<string, OtlpValue>();
     let droppedAttributes = 0;
-    this.#proto.forEachFieldInRanges(resource, (tag, stop) => {
+    this.#proto.forEachFieldInRanges(ranges, (tag, stop) => {
       if (tag === FIELD.resourceAttribute)
         this.#readKeyValue(this.#proto.enterField(stop), attributes, 0);
       else if (tag === FIELD.resourceDropped) droppedAttributes = this.#cursor.uvarint();
       else this.#proto.skip(tag, stop);
     });
     this.#builder.beginResource(attributes, droppedAttributes);
-    for (const [start, stop] of scopes) {
-      this.#cursor.offset = start;
-      yield* this.#readScopeLogs(stop);
-      yield;
-    }
-    this.#cursor.offset = end;
   }
 
   *#readScopeLogs(end: number): Steps {
@@ -83,7 +90,7 @@ class OtlpProtoReader {
     for (const [start, stop] of records) {
       this.#cursor.offset = start;
       this.#readRecord(stop);
-      yield;
+      if (this.#steps.endsStep(this.#cursor.offset)) yield;
     }
     this.#cursor.offset = end;
   }

@@ -44,15 +44,17 @@ export function createEmptyRecord() {
   };
 }
 
+/** Joining the halves here creates one BigInt, where arithmetic would create four. */
+const OBSERVED_TIME = new BigUint64Array(1);
+const OBSERVED_HALVES = new Uint32Array(OBSERVED_TIME.buffer);
+
 /** Adds the record's non-attribute fields as metadata. */
 export function addFieldsAsMetadata(record: OtlpRecord, metadata: Map<string, string>): void {
   const { time, observedTime, severityNumber, severityText, droppedAttributes, flags } = record;
   // Without a timestamp, the observed time becomes the entry's time instead.
   if (isTimeSet(time) && isTimeSet(observedTime)) {
-    metadata.set(
-      "observed_timestamp",
-      String((BigInt(observedTime[1]) << 32n) | BigInt(observedTime[0])),
-    );
+    [OBSERVED_HALVES[0], OBSERVED_HALVES[1]] = observedTime;
+    metadata.set("observed_timestamp", String(OBSERVED_TIME[0]));
   }
   if (severityNumber !== 0) metadata.set("severity_number", String(severityNumber));
   if (severityText !== "") metadata.set("severity_text", severityText);

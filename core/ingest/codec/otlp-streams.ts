@@ -1,14 +1,21 @@
 /**
  * Builds Loki streams from an OpenTelemetry push. A decoder passes in each resource, then each of
  * its scopes, then that scope's records. The tenant's rules turn attributes into labels or
- * metadata, and lines are copied into one buffer. If an attribute name occurs at several levels,
+ * metadata, and all records become one batch. If an attribute name occurs at several levels,
  * the scope overrides the resource, which overrides the record, as in Loki's query results.
  */
 
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
-import type { Block } from "../../model/block.ts";
-import { type Labels, SERVICE_NAME } from "../../model/labels.ts";
+import { type ParsedLabels, SERVICE_NAME } from "../../model/labels.ts";
+import { BatchStream, type LabelMemo } from "../../model/push.ts";
+import { pickRows } from "../../storage/chunk/sort.ts";
+import {
+  type SourceEntry,
+  type SourceFormat,
+  sharedLabelCache,
+  toSourceKey,
+} from "./label-cache.ts";
 import {
   addFieldsAsMetadata,
   isTimeSet,
@@ -25,19 +32,7 @@ import {
 } from "./otlp-value.ts";
 import { checkLabelMapSize, LabelSizeLimiter } from "./raw-stream.ts";
 import { MAX_STREAMS, PushMetadata, RowsBuilder, tooMany } from "./rows-builder.ts";
-import { UNKNOWN_SERVICE } from "./service-name.ts";
-
-/** One stream of a push in OTLP. */
-export interface OtlpStream {
-  readonly labels: Labels;
-  readonly labelText: string;
-  readonly rows: Block;
-  /**
-   * Whether the resource has a `service.name` attribute, even if the rules drop it or make it
-   * metadata.
-   */
-  readonly hasServiceName: boolean;
-}
+import { UNKNOWN_SERVICE, withServiceName } from "./service-name.ts";
 
 export interface OtlpScope {
   readonly name: string;
@@ -57,16 +52,49 @@ export const MAX_RESOURCES_AND_SCOPES = 500_000;
 const MAX_NESTED_NAME_CHARS = 1 << 26;
 /** The limit on the total length of the JSON that arrays and maps are formatted as. */
 const MAX_PRINTED_CHARS = 1 << 25;
-const INITIAL_ROWS = 16;
+const INITIAL_ROWS = 128;
 
 type Pair = readonly [name: string, value: string];
 
-interface PendingStream {
-  readonly labels: Labels;
-  readonly labelText: string;
+interface StreamIdentity extends ParsedLabels {
+  /** Resources with and without `service.name` stay apart, because discovery treats them differently. */
+  readonly key: string;
+  /** Whether the resource has that attribute, even if the rules drop it or make it metadata. */
   readonly hasServiceName: boolean;
-  readonly rows: RowsBuilder;
+  /** The labels with their service name, and the names among which it was searched. */
+  named: (ParsedLabels & LabelMemo & { readonly names: readonly string[] }) | undefined;
 }
+
+/** What the tenant's rules make of a resource. Later pushes find it by the resource's bytes. */
+interface Resource extends SourceEntry {
+  readonly rules: OtlpRules;
+  readonly labels: ReadonlyMap<string, string>;
+  /** Keyed by normalized name, since thousands of names may normalize to one. */
+  readonly metadata: ReadonlyMap<string, string>;
+  readonly hasServiceName: boolean;
+  /** What reading it adds toward the limits of a push. */
+  readonly usage: Usage;
+  /** The stream of its records that have no labels of their own. */
+  stream: StreamIdentity | undefined;
+}
+
+interface Usage {
+  readonly values: number;
+  readonly printedChars: number;
+  readonly nestedNameChars: number;
+}
+
+interface PendingStream {
+  readonly identity: StreamIdentity;
+  rows: number;
+  /** Used by `take`: where its next row goes in the batch. */
+  nextRow: number;
+}
+
+/** The memory of a cached resource's objects, and of each of its attributes besides the text. */
+const RESOURCE_BYTES = 800;
+const ATTRIBUTE_BYTES = 160;
+const NO_PAIRS: ReadonlyMap<string, string> = new Map();
 
 export class OtlpStreamsBuilder {
   readonly valueLimiter = new ValueLimiter();
@@ -79,15 +107,19 @@ export class OtlpStreamsBuilder {
   /** The lines of all streams. */
   readonly #text = new ByteWriter(1 << 14);
   readonly #streams = new Map<string, PendingStream>();
-  #resourceLabels: Pair[] = [];
-  /** Keyed by normalized name, since thousands of names may normalize to one. */
-  #resourceMetadata: ReadonlyMap<string, string> = new Map();
-  #scopeMetadata: ReadonlyMap<string, string> = new Map();
+  readonly #rows = new RowsBuilder(INITIAL_ROWS, this.#pushMetadata);
+  readonly #streamOfRow: PendingStream[] = [];
+  #resource: Resource | undefined;
+  /** Set while a resource that is not in the cache is being read. */
+  #uncached:
+    | { readonly key: string; readonly format: SourceFormat; readonly before: Usage }
+    | undefined;
+  #scopeMetadata = NO_PAIRS;
   /** Resource and scope metadata, merged at the first record. */
   #sharedMetadata: ReadonlyMap<string, string> | undefined;
-  #hasServiceName = false;
-  /** This resource's streams, keyed by record-level labels ("" for none). */
-  #streamsByRecordLabels = new Map<string, PendingStream>();
+  /** This resource's stream for records without labels, and those for the labels of others. */
+  #resourceStream: PendingStream | undefined;
+  readonly #streamsByRecordLabels = new Map<string, PendingStream>();
   /** The current record's metadata. */
   readonly #metadata = new Map<string, string>();
   readonly #recordLabels = new Map<string, string>();
@@ -101,20 +133,58 @@ export class OtlpStreamsBuilder {
     this.#now = [low!, high!];
   }
 
+  /**
+   * Begins the resource with these bytes if it is in the cache. If this returns false, the decoder
+   * must read it and call `beginResource`.
+   */
+  beginCachedResource(format: SourceFormat, bytes: Uint8Array): boolean {
+    const key = toSourceKey(bytes);
+    if (key === undefined) return false;
+    const cached = sharedLabelCache.findSource(format, key) as Resource | undefined;
+    if (cached?.rules !== this.#rules) {
+      this.#uncached = { key, format, before: this.#getUsage() };
+      return false;
+    }
+    this.valueLimiter.addCached(cached.usage.values);
+    this.#countChars(cached.usage.printedChars, cached.usage.nestedNameChars);
+    this.#beginResourceOrScope();
+    this.#useResource(cached);
+    return true;
+  }
+
   beginResource(attributes: OtlpMap, droppedAttributes: number): void {
     this.#beginResourceOrScope();
-    const { resource } = this.#rules;
     const labels = new Map<string, string>();
     const metadata = new Map(
       pairUnlessZero("resource_dropped_attributes_count", droppedAttributes),
     );
-    this.#resourceMetadata = metadata;
-    this.#streamsByRecordLabels = new Map();
-    this.#scopeMetadata = new Map();
-    this.#addAttributes(attributes, resource, { labels, metadata });
-    this.#resourceLabels = [...labels];
+    this.#addAttributes(attributes, this.#rules.resource, { labels, metadata });
     const service = attributes.get("service.name");
-    this.#hasServiceName = service !== undefined && service !== null && service !== "";
+    const after = this.#getUsage();
+    const { key = "", format, before = after } = this.#uncached ?? {};
+    const usage = {
+      values: after.values - before.values,
+      printedChars: after.printedChars - before.printedChars,
+      nestedNameChars: after.nestedNameChars - before.nestedNameChars,
+    };
+    // Besides the key, a text may be in a map, and in three forms of the stream's labels.
+    let bytes = RESOURCE_BYTES + key.length;
+    for (const [name, text] of labels) bytes += ATTRIBUTE_BYTES + 4 * (name.length + text.length);
+    for (const [name, text] of metadata) bytes += ATTRIBUTE_BYTES + name.length + text.length;
+    const resource: Resource = {
+      rules: this.#rules,
+      format,
+      labels,
+      metadata,
+      hasServiceName: service !== undefined && service !== null && service !== "",
+      usage,
+      stream: undefined,
+      bytes,
+      wasUsed: true,
+    };
+    if (format !== undefined) sharedLabelCache.addSource(key, resource);
+    this.#uncached = undefined;
+    this.#useResource(resource);
   }
 
   beginScope({ name, version, attributes, droppedAttributes }: OtlpScope): void {
@@ -133,15 +203,18 @@ export class OtlpStreamsBuilder {
     if (this.#records++ === MAX_RECORDS) throw tooMany("records", MAX_RECORDS);
     const labels = this.#recordLabels;
     const metadata = this.#metadata;
-    labels.clear();
-    metadata.clear();
+    if (labels.size > 0) labels.clear();
+    if (metadata.size > 0) metadata.clear();
     this.#addAttributes(record.attributes, this.#rules.log, { labels, metadata });
     addFieldsAsMetadata(record, metadata);
     const { severityText } = record;
     if (this.#rules.severityTextAsLabel && severityText !== "") {
       labels.set("severity_text", severityText);
     }
-    const { rows } = this.#getOrCreateStream(labels);
+    const stream = this.#findStream(labels);
+    stream.rows++;
+    this.#streamOfRow.push(stream);
+    const rows = this.#rows;
     this.#addRowMetadata(rows);
 
     const start = this.#text.size;
@@ -152,21 +225,58 @@ export class OtlpStreamsBuilder {
     rows.addWithTimeHalves(timestamp[0], timestamp[1], start, this.#text.size);
   }
 
-  /** Returns the finished streams. Call it after the last record. */
-  take(): OtlpStream[] {
-    const text = this.#text.view();
-    return [...this.#streams.values()].map(({ rows, ...stream }) => ({
-      ...stream,
-      rows: rows.take(text),
-    }));
+  /**
+   * Returns the finished streams. Call it after the last record. A stream without `service.name` gets
+   * the first of these labels as its service name.
+   */
+  take(serviceLabels: readonly string[] = []): BatchStream[] {
+    const streams = [...this.#streams.values()];
+    let first = 0;
+    for (const stream of streams) {
+      stream.nextRow = first;
+      first += stream.rows;
+    }
+    const order = new Uint32Array(first);
+    let isGrouped = true;
+    for (let row = 0; row < order.length; row++) {
+      const target = this.#streamOfRow[row]!.nextRow++;
+      order[target] = row;
+      isGrouped &&= target === row;
+    }
+    const block = this.#rows.take(this.#text.view());
+    const batch = isGrouped ? block : pickRows(block, order);
+    return streams.map(({ identity, rows, nextRow: end }) => {
+      const named = nameStream(identity, serviceLabels);
+      return new BatchStream({ batch, first: end - rows, end }, named.labels, named.text, named);
+    });
+  }
+
+  #useResource(resource: Resource): void {
+    this.#resource = resource;
+    this.#resourceStream = undefined;
+    if (this.#streamsByRecordLabels.size > 0) this.#streamsByRecordLabels.clear();
+    this.#scopeMetadata = NO_PAIRS;
+  }
+
+  #getUsage(): Usage {
+    const { values } = this.valueLimiter;
+    return { values, printedChars: this.#printedChars, nestedNameChars: this.#nestedNameChars };
+  }
+
+  #countChars(printed: number, nestedNames: number): void {
+    this.#printedChars += printed;
+    this.#nestedNameChars += nestedNames;
+    if (this.#printedChars > MAX_PRINTED_CHARS)
+      throw tooMany("characters of arrays and maps", MAX_PRINTED_CHARS);
+    if (this.#nestedNameChars > MAX_NESTED_NAME_CHARS)
+      throw tooMany("characters of names of nested attributes", MAX_NESTED_NAME_CHARS);
   }
 
   #addRowMetadata(rows: RowsBuilder): void {
     const recordMetadata = this.#metadata;
-    const shared = (this.#sharedMetadata ??= new Map([
-      ...this.#resourceMetadata,
-      ...this.#scopeMetadata,
-    ]));
+    const { metadata } = this.#resource!;
+    const shared = (this.#sharedMetadata ??=
+      this.#scopeMetadata.size === 0 ? metadata : new Map([...metadata, ...this.#scopeMetadata]));
     // This becomes true if the resource or scope overrides one of the record's names. The shared
     // pairs must then be added one by one, to avoid repeating that name.
     let isShadowed = false;
@@ -203,10 +313,7 @@ export class OtlpStreamsBuilder {
     flattenOtlp(name, value, (key, inner) => {
       const text = this.#print(inner);
       // The key differs from the name only for the members of a map.
-      if (key !== name) this.#nestedNameChars += key.length;
-      if (this.#nestedNameChars > MAX_NESTED_NAME_CHARS) {
-        throw tooMany("characters of names of nested attributes", MAX_NESTED_NAME_CHARS);
-      }
+      if (key !== name) this.#countChars(0, key.length);
       if (text === "") return;
       target.set(this.#pushMetadata.normalizeName(key), text);
     });
@@ -214,9 +321,7 @@ export class OtlpStreamsBuilder {
 
   #print(value: OtlpValue): string {
     const text = printOtlpValue(value);
-    if (typeof value === "object") this.#printedChars += text.length;
-    if (this.#printedChars > MAX_PRINTED_CHARS)
-      throw tooMany("characters of arrays and maps", MAX_PRINTED_CHARS);
+    if (typeof value === "object") this.#countChars(text.length, 0);
     return text;
   }
 
@@ -227,38 +332,50 @@ export class OtlpStreamsBuilder {
     } else this.#text.text(this.#print(body));
   }
 
-  #getOrCreateStream(recordLabels: ReadonlyMap<string, string>): PendingStream {
-    if (recordLabels.size > 0) checkLabelMapSize(recordLabels);
-    const key = recordLabels.size === 0 ? "" : JSON.stringify([...recordLabels]);
-    const cached = this.#streamsByRecordLabels.get(key);
-    if (cached !== undefined) return cached;
-    const pairs = new Map([...this.#resourceLabels, ...recordLabels]);
-    // A stream needs a label, and this is Loki 3's fallback.
-    if (pairs.size === 0) {
-      pairs.set(SERVICE_NAME, this.#resourceMetadata.get(SERVICE_NAME) ?? UNKNOWN_SERVICE);
+  #findStream(recordLabels: ReadonlyMap<string, string>): PendingStream {
+    const resource = this.#resource!;
+    if (recordLabels.size === 0) {
+      resource.stream ??= identifyStream(resource, recordLabels);
+      this.#resourceStream ??= this.#getOrCreateStream(resource.stream);
+      return this.#resourceStream;
     }
-    checkLabelMapSize(pairs);
-    const labels = createLabels(pairs);
-    const labelText = printLabels(labels);
-    const hasServiceName = this.#hasServiceName;
-    // Keep resources with and without `service.name` in separate streams, even if their labels are
-    // equal, because service name discovery treats them differently.
-    const streamKey = `${hasServiceName} ${labelText}`;
-    let stream = this.#streams.get(streamKey);
+    checkLabelMapSize(recordLabels);
+    return this.#streamsByRecordLabels.getOrInsertComputed(JSON.stringify([...recordLabels]), () =>
+      this.#getOrCreateStream(identifyStream(resource, recordLabels)),
+    );
+  }
+
+  #getOrCreateStream(identity: StreamIdentity): PendingStream {
+    let stream = this.#streams.get(identity.key);
     if (stream === undefined) {
       if (this.#streams.size === MAX_STREAMS) throw tooMany("streams", MAX_STREAMS);
-      this.#labelSizeLimiter.add(labelText);
-      stream = {
-        labels,
-        labelText,
-        hasServiceName,
-        rows: new RowsBuilder(INITIAL_ROWS, this.#pushMetadata),
-      };
-      this.#streams.set(streamKey, stream);
+      this.#labelSizeLimiter.add(identity.text);
+      stream = { identity, rows: 0, nextRow: 0 };
+      this.#streams.set(identity.key, stream);
     }
-    this.#streamsByRecordLabels.set(key, stream);
     return stream;
   }
+}
+
+function identifyStream(
+  { labels: resourceLabels, metadata, hasServiceName }: Resource,
+  recordLabels: ReadonlyMap<string, string>,
+): StreamIdentity {
+  const pairs = new Map([...resourceLabels, ...recordLabels]);
+  // A stream needs a label, and this is Loki 3's fallback.
+  if (pairs.size === 0) pairs.set(SERVICE_NAME, metadata.get(SERVICE_NAME) ?? UNKNOWN_SERVICE);
+  checkLabelMapSize(pairs);
+  const labels = createLabels(pairs);
+  const text = printLabels(labels);
+  return { labels, text, key: `${hasServiceName} ${text}`, hasServiceName, named: undefined };
+}
+
+function nameStream(identity: StreamIdentity, names: readonly string[]) {
+  if (identity.named?.names === names) return identity.named;
+  const { labels, text } = identity.hasServiceName ? identity : withServiceName(identity, names);
+  const memo = { validUnder: undefined, level: undefined, levelFields: undefined };
+  identity.named = { labels, text, names, ...memo };
+  return identity.named;
 }
 
 function pairUnlessEmpty(name: string, text: string): Pair[] {

@@ -32,7 +32,8 @@ const MAX_STRUCTURED_TEXT = 1 << 22;
  * Enforces the limits on values during decoding, before a flood of empty values can exhaust memory.
  */
 export class ValueLimiter {
-  #values = 0;
+  /** The number in the whole push so far. */
+  values = 0;
   #recordValues = 0;
 
   /** Resets the per-record count. Call it when a record, resource or scope is complete. */
@@ -43,7 +44,13 @@ export class ValueLimiter {
   add(): void {
     if (this.#recordValues++ === MAX_RECORD_VALUES)
       throw tooMany("attributes and values in one record", MAX_RECORD_VALUES);
-    if (this.#values++ === MAX_VALUES) throw tooMany("attributes and values", MAX_VALUES);
+    this.addCached(1);
+  }
+
+  /** Counts values that are known to be within the limit for one record. */
+  addCached(count: number): void {
+    this.values += count;
+    if (this.values > MAX_VALUES) throw tooMany("attributes and values", MAX_VALUES);
   }
 }
 

@@ -132,7 +132,7 @@ class ClientPairs {
   }
 }
 
-/** Builds a copy of a batch in which rows get one more pair, of a name that they lack. */
+/** Builds a copy of a batch in which rows get one more pair, which replaces those of its name. */
 export class PairAdder {
   /** Only the rows that have been passed to `add` may be read. */
   readonly result: Block;
@@ -170,8 +170,12 @@ export class PairAdder {
     this.#pairStarts[row] = position >> 1;
     if (source !== undefined) {
       const end = 2 * source.pairStarts[row + 1]!;
-      for (let at = 2 * source.pairStarts[row]!; at < end; at++)
+      const name = this.#symbols[this.#nameSymbol];
+      for (let at = 2 * source.pairStarts[row]!; at < end; at += 2) {
+        if (source.symbols[source.pairs[at]!] === name) continue;
         pairs[position++] = source.pairs[at]!;
+        pairs[position++] = source.pairs[at + 1]!;
+      }
     }
     let symbol = this.#valueSymbols.get(value);
     if (symbol === undefined) this.#valueSymbols.set(value, (symbol = this.#addSymbol(value)));

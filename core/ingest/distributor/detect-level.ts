@@ -19,14 +19,14 @@ import {
 } from "../../lib/log-format/line-fields.ts";
 import { lineLevel } from "../../lib/log-format/line-level.ts";
 import { levelByName } from "../../lib/log-format/message-level.ts";
-import type { Block } from "../../model/block.ts";
+import type { Block, MetadataColumn } from "../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { Labels } from "../../model/labels.ts";
 import { DETECTED_LEVEL, LEVEL_FIELDS, LEVEL_NAMES, LEVEL_WORDS } from "../../model/levels.ts";
 import { BatchStream, type LabelMemo, type PushStream } from "../../model/push.ts";
-import { type RowRange, rangeOf } from "../../model/row-range.ts";
+import { rangeOf } from "../../model/row-range.ts";
 import type { LevelDetector } from "../codec/push-kernel.ts";
-import { addMetadata, type MetadataLookup, PairAdder } from "./add-metadata.ts";
+import { type MetadataLookup, PairAdder } from "./add-metadata.ts";
 import { detectLevelFast, KERNEL_ARGUMENT, PushLevelScanner } from "./line-level.ts";
 
 /** The metadata name of OpenTelemetry's numeric severity. */
@@ -53,7 +53,7 @@ export function* withLevels(
   const fields = settings.logLevelFields;
   const ranges = streams.map(rangeOf);
   const scanner = new PushLevelScanner(ranges);
-  const adders = new Map<Block, PairAdder>();
+  const states = new Map<Block, { adder: PairAdder; stated: StatedPairs }>();
   const counter = new StepCounter();
   const result: PushStream[] = [];
   for (const stream of streams) {
@@ -66,24 +66,23 @@ export function* withLevels(
       : (row: number) =>
           scanner.get(index, row) ?? detectLevel(decodeLinePrefix(batch, row), settings);
     const streamLevel = findStreamLevel(labels, fields, memo);
-    // Fast path: most senders give no metadata, or only trace IDs.
-    if (!mayHaveLevel(ranges[index]!, fields)) {
-      const level = streamLevel === undefined ? undefined : normalizeLevel(streamLevel);
-      let adder = adders.get(batch);
-      if (adder === undefined || adder.nextRow > first)
-        adders.set(batch, (adder = new PairAdder(batch, DETECTED_LEVEL)));
-      for (let row = first; row < end; row++) {
-        adder.add(row, level ?? detectInLine(row));
-        if (endsStep(row - first)) yield;
-      }
-      result.push(new BatchStream({ batch: adder.result, first, end }, labels, labelText));
-    } else {
-      const rows = yield* addMetadata(stream.rows, (row, lookup) => {
-        const level = findStatedLevel(streamLevel, lookup, settings) ?? detectInLine(first + row);
-        return [[DETECTED_LEVEL, normalizeLevel(level)]];
-      });
-      result.push({ labels, labelText, rows });
+    let state = states.get(batch);
+    if (state === undefined || state.adder.nextRow > first) {
+      state = {
+        adder: new PairAdder(batch, DETECTED_LEVEL),
+        stated: new StatedPairs(batch, fields),
+      };
+      states.set(batch, state);
     }
+    const { adder, stated } = state;
+    for (let row = first; row < end; row++) {
+      const level = stated.load(row)
+        ? findStatedLevel(streamLevel, stated.lookup, settings)
+        : streamLevel;
+      adder.add(row, level === undefined ? detectInLine(row) : normalizeLevel(level));
+      if (endsStep(row - first)) yield;
+    }
+    result.push(new BatchStream({ batch: adder.result, first, end }, labels, labelText));
     if (counter.endsStep(end - first)) yield;
   }
   return result;
@@ -129,31 +128,49 @@ function findStatedLevel(
   const detected = lookup(DETECTED_LEVEL);
   if (detected !== undefined) return detected;
   const field = firstNonEmpty(settings.logLevelFields, (name) => lookup(name) ?? "");
-  const byNumber = severityToLevel(lookup(SEVERITY_NUMBER));
   const name = streamLevel ?? field;
-  if (!settings.discoverLogFormats || name === undefined || (field ?? byNumber) === undefined)
-    return name ?? byNumber;
+  if (name !== undefined && !settings.discoverLogFormats) return name;
+  const byNumber = severityToLevel(lookup(SEVERITY_NUMBER));
+  if (name === undefined || (field ?? byNumber) === undefined) return name ?? byNumber;
   // Loki keeps a name that it does not know, such as `SEVERE`, which `level=error` would miss.
   const numbered = byNumber === "unknown" ? undefined : byNumber;
   return LEVEL_NAMES.get(name.toLowerCase()) ?? numbered ?? levelByName(name) ?? name;
 }
 
-const CHECKED_SYMBOLS = new Int32Array(32);
+/** Finds the pairs of a row that may state its level. */
+class StatedPairs {
+  readonly #metadata: MetadataColumn | undefined;
+  readonly #names: readonly string[];
+  /** For each symbol, 1 if it is such a name, -1 if not, and 0 until that is known. */
+  readonly #isStating: Int8Array;
+  /** The positions of the current row's such pairs. */
+  readonly #found: number[] = [];
 
-function mayHaveLevel({ batch, first, end }: RowRange, fields: readonly string[]): boolean {
-  if (batch.metadata === undefined) return false;
-  const { symbols, pairStarts, pairs } = batch.metadata;
-  // Most rows repeat a few names, and comparing numbers is much faster than comparing their text.
-  const checked = CHECKED_SYMBOLS.fill(-1);
-  for (let pair = pairStarts[first]!; pair < pairStarts[end]!; pair++) {
-    const symbol = pairs[2 * pair]! | 0;
-    if (checked[symbol & 31] === symbol) continue;
-    checked[symbol & 31] = symbol;
-    const name = symbols[symbol];
-    if (name === undefined || name === DETECTED_LEVEL || name === SEVERITY_NUMBER) return true;
-    if (fields.includes(name)) return true;
+  constructor({ metadata }: Block, fields: readonly string[]) {
+    this.#metadata = metadata;
+    this.#names = [DETECTED_LEVEL, SEVERITY_NUMBER, ...fields];
+    this.#isStating = new Int8Array(metadata?.symbols.length ?? 0);
   }
-  return false;
+
+  /** Returns whether the row has any. */
+  load(row: number): boolean {
+    if (this.#metadata === undefined) return false;
+    const { symbols, pairStarts, pairs } = this.#metadata;
+    const isStating = this.#isStating;
+    if (this.#found.length > 0) this.#found.length = 0;
+    for (let pair = pairStarts[row]!; pair < pairStarts[row + 1]!; pair++) {
+      const name = pairs[2 * pair]!;
+      if (isStating[name] === 0) isStating[name] = this.#names.includes(symbols[name]!) ? 1 : -1;
+      if (isStating[name] === 1) this.#found.push(2 * pair);
+    }
+    return this.#found.length > 0;
+  }
+
+  readonly lookup: MetadataLookup = (name) => {
+    const { symbols, pairs } = this.#metadata!;
+    for (const at of this.#found) if (symbols[pairs[at]!] === name) return symbols[pairs[at + 1]!];
+    return undefined;
+  };
 }
 
 function findStreamLevel(labels: Labels, fields: readonly string[], memo?: LabelMemo) {

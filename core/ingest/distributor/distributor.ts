@@ -33,7 +33,6 @@ import { compileOtlpRules } from "../codec/otlp-rules.ts";
 import { OtlpStreamsBuilder } from "../codec/otlp-streams.ts";
 import type { PlainPush, ReceivedBytes } from "../codec/push-kernel.ts";
 import type { RawStream } from "../codec/raw-stream.ts";
-import { withServiceName } from "../codec/service-name.ts";
 import { withLevels } from "./detect-level.ts";
 import { addDiscoveredFields } from "./discover-fields.ts";
 import { keepEqualLines } from "./equal-lines.ts";
@@ -259,11 +258,7 @@ export class Distributor {
 
   *#decodeOtlp(steps: Steps, builder: OtlpStreamsBuilder, limits: Limits): Steps<PushStream[]> {
     yield* steps;
-    return builder.take().map(({ labels, labelText, rows, hasServiceName }) => {
-      if (hasServiceName) return { labels, labelText, rows };
-      const named = withServiceName({ labels, text: labelText }, limits.discoverServiceName);
-      return { labels: named.labels, labelText: named.text, rows };
-    });
+    return builder.take(limits.discoverServiceName);
   }
 
   /**

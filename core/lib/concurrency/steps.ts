@@ -32,6 +32,20 @@ export class StepCounter {
   }
 }
 
+const STEP_BYTES = 4096;
+
+/** Tells a decoder when to yield. Resuming its nested generators costs more than a small item. */
+export class OffsetSteps {
+  #lastOffset = 0;
+
+  /** A decoder may also go back, to read what it has skipped. */
+  endsStep(offset: number): boolean {
+    if (Math.abs(offset - this.#lastOffset) < STEP_BYTES) return false;
+    this.#lastOffset = offset;
+    return true;
+  }
+}
+
 export function runStepsSync<T>(steps: Steps<T>): T {
   for (;;) {
     const step = steps.next();
