@@ -17,7 +17,6 @@ import { decodeProtoInSteps } from "./decode-proto.ts";
 import { decodeOtlpJsonInSteps } from "./otlp-json.ts";
 import { decodeOtlpProtoInSteps } from "./otlp-proto.ts";
 import type { OtlpStreamsBuilder } from "./otlp-streams.ts";
-import type { ReceivedBytes } from "./push-kernel.ts";
 import type { RawStream } from "./raw-stream.ts";
 
 export interface PushBody {
@@ -31,6 +30,12 @@ export interface PushBody {
   readonly hold?: (bytes: number) => void;
   /** Reserves memory for what is made from the body, and waits if it is short. */
   readonly reserveDecoded?: (bytes: number) => Promise<void>;
+}
+
+export interface ReceivedBytes {
+  readonly message: Uint8Array;
+  /** The message as a Snappy block. */
+  readonly compressed: Uint8Array;
 }
 
 /** A body that is decompressed but not yet decoded. */

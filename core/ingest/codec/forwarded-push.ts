@@ -52,7 +52,7 @@ export function encodeForwarded(pushed: readonly PushStream[]): ForwardedPush | 
   }
   isWhole &&= rows === batch.rows;
 
-  const bodyBytes = isWhole ? received.compressed.length : fieldBytes;
+  const bodyBytes = isWhole ? received.length : fieldBytes;
   const out = new ByteWriter(CHANGE_BYTES * (streams.length + 1) + rows + bodyBytes);
   out.uvarint(streams.length);
   for (const { sentText, labelText } of streams) writeChange(out, sentText, labelText);
@@ -62,10 +62,19 @@ export function encodeForwarded(pushed: readonly PushStream[]): ForwardedPush | 
   if (levels !== undefined)
     for (const { first, end } of streams) out.slice(levels.codes, first, end);
   out.u8(Number(isWhole));
-  if (isWhole) out.raw(received.compressed);
-  else
-    for (const stream of streams) out.slice(received.message, stream.fieldStart, stream.fieldEnd);
+  if (isWhole) out.raw(received);
+  else {
+    const message = MESSAGES.getOrInsertComputed(received, decompress);
+    for (const { fieldStart, fieldEnd } of streams) out.slice(message, fieldStart, fieldEnd);
+  }
   return { request: out.view(), isCompressed: isWhole };
+}
+
+/** Most pushes go to each replica whole, so only these are decompressed a second time. */
+const MESSAGES = new WeakMap<Uint8Array, Uint8Array>();
+
+function decompress(block: Uint8Array): Uint8Array {
+  return snappyDecodeBlock(block, MAX_PLAIN_BYTES, takeBuffer);
 }
 
 /** Most labels are stored as they were sent, or with `service_name` in their middle. */
@@ -111,7 +120,7 @@ export function openForwarded(request: Uint8Array): OpenedPush {
     size: Math.min(size, MAX_PLAIN_BYTES),
     encode(readLabels) {
       if (size > MAX_PLAIN_BYTES) return undefined;
-      const message = isCompressed ? snappyDecodeBlock(body, size, takeBuffer) : body;
+      const message = isCompressed ? decompress(body) : body;
       let left = count;
       const push = encodePlainPush(message, {
         levels: codes.length === 0 ? undefined : { names, codes },

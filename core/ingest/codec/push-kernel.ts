@@ -58,14 +58,8 @@ export interface KernelOptions {
   readonly limits?: EntryLimits;
   /** If it is omitted, no level is added. */
   readonly levels?: RowLevels | LevelDetector | undefined;
-  /** The bytes that were received, if they are to be forwarded. */
-  readonly received?: ReceivedBytes | undefined;
-}
-
-export interface ReceivedBytes {
-  readonly message: Uint8Array;
-  /** The message as a Snappy block. */
-  readonly compressed: Uint8Array;
+  /** The message as the Snappy block that was received, if that is to be forwarded. */
+  readonly received?: Uint8Array | undefined;
 }
 
 export interface PlainPush {
@@ -101,11 +95,11 @@ export class PlainBatch implements Block, EncodedRows {
   readonly chunkBytes: Uint32Array;
   readonly sentMetadataBytes: Uint32Array;
   readonly levels: RowLevels | undefined;
-  readonly received: ReceivedBytes | undefined;
+  readonly received: Uint8Array | undefined;
   #decoded: Block | undefined;
   #hashes: Int32Array | undefined;
 
-  constructor(text: Uint8Array, rows: number, names?: string[], received?: ReceivedBytes) {
+  constructor(text: Uint8Array, rows: number, names?: string[], received?: Uint8Array) {
     const { buffer } = text;
     const timesOffset = (text.length + 7) & ~7;
     const columnBytes = 4 * (rows + 1);

@@ -27,11 +27,11 @@ import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { Pusher } from "../../ports/pusher.ts";
 import type { StreamRateLookup } from "../../ports/stream-rates.ts";
-import { openBody, openOtlpBody, type PushBody } from "../codec/body.ts";
+import { openBody, openOtlpBody, type PushBody, type ReceivedBytes } from "../codec/body.ts";
 import { sharedLabelCache } from "../codec/label-cache.ts";
 import { compileOtlpRules } from "../codec/otlp-rules.ts";
 import { OtlpStreamsBuilder } from "../codec/otlp-streams.ts";
-import type { PlainPush, ReceivedBytes } from "../codec/push-kernel.ts";
+import type { PlainPush } from "../codec/push-kernel.ts";
 import type { RawStream } from "../codec/raw-stream.ts";
 import { withLevels } from "./detect-level.ts";
 import { addDiscoveredFields } from "./discover-fields.ts";
@@ -224,8 +224,7 @@ export class Distributor {
   #checkPlain(received: ReceivedBytes, context: ValidationContext): PlainPush | undefined {
     const { remoteReplicas = 0 } = this.#options;
     const plain = checkPlainPush(received, context, remoteReplicas > 0);
-    if (plain?.batch.received !== undefined) return plain;
-    release(received.compressed);
+    if (plain?.batch.received === undefined) release(received.compressed);
     if (plain !== undefined) returnBuffer(received.message);
     return plain;
   }

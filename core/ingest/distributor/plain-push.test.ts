@@ -244,12 +244,12 @@ test("a whole push is forwarded as it was received, and a damaged request cannot
   for (let seed = 1; seed <= 40; seed++) {
     const random = new Random(seed);
     const message = generateMessage(random, 0, 0);
-    const received = { message, compressed: snappyEncodeBlock(message) };
+    const received = snappyEncodeBlock(message);
     const levels = { names: [], keywords: undefined, ofStream: () => "loud", ofRow: () => "loud" };
     const { streams } = encodePlainPush(message, { readLabels, levels, received })!;
     const whole = encodeForwarded(streams)!;
     assert.ok(whole.isCompressed);
-    assert.deepEqual(whole.request.subarray(-received.compressed.length), received.compressed);
+    assert.deepEqual(whole.request.subarray(-received.length), received);
     for (let round = 0; round < 200; round++) {
       const damaged = encodeForwarded(streams.slice(round % 2 === 0 ? 0 : -1))!.request;
       damaged[random.int(0, Math.min(damaged.length, random.pick([40, 9999])))] = random.int(

@@ -6,8 +6,9 @@
 
 import { BadRequest } from "../../model/errors.ts";
 import { FAST_PATHS } from "../../model/fast-paths.ts";
+import type { ReceivedBytes } from "../codec/body.ts";
 import { type ResolvedLabels, sharedLabelCache } from "../codec/label-cache.ts";
-import { encodePlainPush, type PlainPush, type ReceivedBytes } from "../codec/push-kernel.ts";
+import { encodePlainPush, type PlainPush } from "../codec/push-kernel.ts";
 import { createLevelDetector } from "./detect-level.ts";
 import { mayHaveEqualLines } from "./equal-lines.ts";
 import { getEntryLimits, hasValidLabels, type ValidationContext } from "./validate.ts";
@@ -34,7 +35,7 @@ export function checkPlainPush(
       },
       limits: getEntryLimits(limits, now),
       levels: addsLevels ? createLevelDetector(message, limits, () => stream) : undefined,
-      received: isForwarded ? received : undefined,
+      received: isForwarded ? received.compressed : undefined,
     });
     if (push === undefined || mayHaveEqualLines(push)) return undefined;
     if (push.hasTies && limits.incrementDuplicateTimestamp) return undefined;

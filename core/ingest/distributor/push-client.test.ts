@@ -82,7 +82,7 @@ for (const [peerKind, options, paths] of [
     for (const pauseMs of [0, 60_000, 0]) {
       const stream = pushStream({ a: "b" }, rows);
       const message = encodePush([stream]);
-      const received = { message, compressed: snappyEncodeBlock(message) };
+      const received = snappyEncodeBlock(message);
       const { streams } = encodePlainPush(message, { readLabels: () => stream, received })!;
       const pushed = pusher.push(SINGLE_TENANT, streams);
       await assert.rejects(pushed, { message: text, status: 429, entries: 2 });
