@@ -8,7 +8,7 @@
  *     streams  their number. For each, how many UTF-16 units of the sent labels stay at the start and
  *              at the end, and the text that replaces the rest
  *     levels   the number of names, the names, the number of codes (0 without levels), and the codes
- *     body     1 and the Snappy block that was received, or 0 and the fields of some of its streams
+ *     body     1 and the Snappy block that was received, or 0 and the fields of the streams
  */
 
 import { returnBuffer, takeBuffer } from "../../lib/bytes/buffer-pool.ts";
@@ -35,8 +35,17 @@ export interface ForwardedPush {
 /** The typical size of the change to a stream's labels, for presizing the request. */
 const CHANGE_BYTES = 48;
 
-/** Returns undefined unless all streams are from one plain push, as it was received. */
-export function encodeForwarded(pushed: readonly PushStream[]): ForwardedPush | undefined {
+/** Below this size, the transport would use Snappy too. */
+const MIN_RECOMPRESSED_BYTES = 16 << 10;
+
+/**
+ * Returns undefined unless all streams are from one plain push, as it was received. With `recompresses`,
+ * a large push is left to the transport's stronger compression.
+ */
+export function encodeForwarded(
+  pushed: readonly PushStream[],
+  recompresses = false,
+): ForwardedPush | undefined {
   const streams = pushed.filter((stream) => stream instanceof PlainStream);
   const batch = streams[0]?.batch as PlainBatch | undefined;
   if (streams.length < pushed.length || batch?.received === undefined) return undefined;
@@ -50,9 +59,10 @@ export function encodeForwarded(pushed: readonly PushStream[]): ForwardedPush | 
     rows += stream.end - stream.first;
     fieldBytes += stream.fieldEnd - stream.fieldStart;
   }
-  isWhole &&= rows === batch.rows;
+  const keepsBlock =
+    isWhole && rows === batch.rows && !(recompresses && fieldBytes >= MIN_RECOMPRESSED_BYTES);
 
-  const bodyBytes = isWhole ? received.length : fieldBytes;
+  const bodyBytes = keepsBlock ? received.length : fieldBytes;
   const out = new ByteWriter(CHANGE_BYTES * (streams.length + 1) + rows + bodyBytes);
   out.uvarint(streams.length);
   for (const { sentText, labelText } of streams) writeChange(out, sentText, labelText);
@@ -61,16 +71,16 @@ export function encodeForwarded(pushed: readonly PushStream[]): ForwardedPush | 
   out.uvarint(levels === undefined ? 0 : rows);
   if (levels !== undefined)
     for (const { first, end } of streams) out.slice(levels.codes, first, end);
-  out.u8(Number(isWhole));
-  if (isWhole) out.raw(received);
+  out.u8(Number(keepsBlock));
+  if (keepsBlock) out.raw(received);
   else {
     const message = MESSAGES.getOrInsertComputed(received, decompress);
     for (const { fieldStart, fieldEnd } of streams) out.slice(message, fieldStart, fieldEnd);
   }
-  return { request: out.view(), isCompressed: isWhole };
+  return { request: out.view(), isCompressed: keepsBlock };
 }
 
-/** Most pushes go to each replica whole, so only these are decompressed a second time. */
+/** Most pushes keep their block, so the distributor frees the message and only these need it again. */
 const MESSAGES = new WeakMap<Uint8Array, Uint8Array>();
 
 function decompress(block: Uint8Array): Uint8Array {

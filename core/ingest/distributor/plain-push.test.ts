@@ -147,7 +147,14 @@ async function ingest(messages: readonly Uint8Array[], limits: Limits) {
     const address = `ingester-${index}`;
     net.listen(address, { ...servePusher(ingester), ...servePusher(ingester, { path }) });
     const peer = net.dialer("distributor").connect(address);
-    return { ingester, pusher: createRemotePushers(clock, 5000)(peer, address) };
+    return {
+      ingester,
+      pusher: createRemotePushers(
+        clock,
+        5000,
+        index === 0 && limits.maxLineSizeTruncate,
+      )(peer, address),
+    };
   });
   const push = async (tenant: typeof SINGLE_TENANT, streams: readonly PushStream[]) => {
     events.push(streams.map((stream) => [stream.labelText, toRowTuples(stream)]));
@@ -264,4 +271,23 @@ test("a whole push is forwarded as it was received, and a damaged request cannot
       }
     }
   }
+});
+
+test("with grpc_compression, a large push is left to the transport to compress", () => {
+  const keepsBlock = (lineBytes: number, recompresses: boolean) => {
+    const entry = new ProtoWriter()
+      .message(1, new ProtoWriter().int64(1, 1n))
+      .string(2, "y".repeat(lineBytes));
+    const stream = new ProtoWriter().string(1, "{}").message(2, entry);
+    const message = new ProtoWriter().message(1, stream).take();
+    const received = snappyEncodeBlock(message);
+    const { streams } = encodePlainPush(message, { readLabels, received })!;
+    const { request, isCompressed } = encodeForwarded(streams, recompresses)!;
+    const forwarded = openForwarded(request).encode(readLabels)!.streams;
+    assert.deepEqual(forwarded.map(toRowTuples), streams.map(toRowTuples));
+    return isCompressed;
+  };
+  assert.equal(keepsBlock(20_000, true), false);
+  assert.equal(keepsBlock(20_000, false), true);
+  assert.equal(keepsBlock(100, true), true);
 });

@@ -21,9 +21,9 @@ const MAX_UNSUPPORTED = 10_000;
 
 /**
  * Returns a function that gives the Pusher for the peer at an address. A plain push is forwarded as it
- * was received, and any other is encoded for Loki's call.
+ * was received, and any other is encoded for Loki's call. `compresses` says that `grpc_compression` is set.
  */
-export function createRemotePushers(clock: Clock, timeoutMs: number) {
+export function createRemotePushers(clock: Clock, timeoutMs: number, compresses = false) {
   const unsupportedUntilMs = new Map<string, number>();
   return (peer: RpcPeer, address: string): Pusher => ({
     async push(tenant, streams) {
@@ -34,7 +34,7 @@ export function createRemotePushers(clock: Clock, timeoutMs: number) {
       const isUnsupported = clock.ticksMs() < (unsupportedUntilMs.get(address) ?? -Infinity);
       const forwarded = isUnsupported
         ? undefined
-        : FORWARDED.getOrInsertComputed(streams, encodeForwarded);
+        : FORWARDED.getOrInsertComputed(streams, () => encodeForwarded(streams, compresses));
       try {
         if (forwarded !== undefined)
           return void (await send(FORWARD_PATH, forwarded.request, forwarded.isCompressed));

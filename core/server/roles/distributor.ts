@@ -79,7 +79,8 @@ function openForwarding(context: RoleContext, ports: DistributorPorts): Forwardi
   const ring = rings.ring("ingester");
   const lifecycler = ingester && rings.lifecycler("ingester");
   const timeoutMs = config.ms("ingester_client.remote_timeout");
-  const getRemotePusher = createRemotePushers(clock, timeoutMs);
+  const compresses = config.text("ingester_client.grpc_client_config.grpc_compression") === "gzip";
+  const getRemotePusher = createRemotePushers(clock, timeoutMs, compresses);
   // The other replicas gather pushes themselves, so only the local copy waits here.
   const localReplica: Pusher | undefined = localPusher && {
     async push(tenant, streams) {
