@@ -128,6 +128,7 @@ export class LabelCache {
     if (this.#bytes > this.#maxBytes) {
       // Sources save less time for their memory, so they go first.
       for (const full of [this.#sources, this.#entries]) {
+        if (full.size === 0) continue;
         for (const oldest of full.keys()) {
           if (this.#bytes <= (1 - EVICTED_FRACTION) * this.#maxBytes) break;
           this.#evict(full, oldest);
