@@ -1,4 +1,4 @@
-/** Compares pushes whose resources and labels are in the cache with the same pushes on an empty cache. */
+/** Compares pushes whose resources are in the cache with the same pushes on an empty cache. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -10,7 +10,6 @@ import { runStepsSync } from "../../lib/concurrency/steps.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { OtlpConfig } from "../../model/limits.ts";
 import { Random } from "../../sim/random.ts";
-import { decodeJsonInSteps } from "./decode-json.ts";
 import { LabelCache, sharedLabelCache } from "./label-cache.ts";
 import { decodeOtlpJsonInSteps } from "./otlp-json.ts";
 import { decodeOtlpProtoInSteps } from "./otlp-proto.ts";
@@ -113,20 +112,6 @@ test("cached resources give the same streams, under each tenant's own rules", ()
     return [body, (bytes) => decodeOtlp(isJson, bytes, config, names)];
   }));
 
-test("cached labels of JSON pushes give the same streams", () =>
-  compare((random) => {
-    const streams = generateLogs(random).map(({ attributes, records }) => ({
-      stream: Object.fromEntries(attributes),
-      values: records.map(({ time, zone }) => [`${time}`, zone]),
-    }));
-    const decode = (bytes: Uint8Array) =>
-      runStepsSync(decodeJsonInSteps(bytes.slice())).map(({ labelText, rows }) => [
-        labelText,
-        toRowTuples({ labels: [], labelText, rows }),
-      ]);
-    return [utf8(JSON.stringify({ streams }, undefined, streams.length % 2)), decode];
-  }));
-
 test("records of alternating streams end up in their own stream, in order", () => {
   for (let seed = 1; seed <= 200; seed++) {
     const logs = generateLogs(new Random(seed));
@@ -159,12 +144,12 @@ test("sources count against the cache's memory, and leave it before label sets d
   cache.reserveFrom(holder);
   const labels = cache.get('{a="b"}');
   for (let index = 0; index < 100; index++)
-    cache.addSource(`${index >> 1}`, { format: "labels", bytes: 1000, wasUsed: true });
+    cache.addSource(`${index >> 1}`, { format: "otlp protobuf", bytes: 1000, wasUsed: true });
   assert.ok(holder.usedBytes > 5000 && holder.usedBytes <= 10_000);
   assert.equal(cache.get('{a="b"}'), labels);
-  assert.equal(cache.findSource("labels", "0"), undefined);
+  assert.equal(cache.findSource("otlp protobuf", "0"), undefined);
   assert.equal(cache.findSource("otlp json", "49"), undefined);
-  assert.ok(cache.findSource("labels", "49"));
+  assert.ok(cache.findSource("otlp protobuf", "49"));
   cache.evictUnused();
   cache.evictUnused();
   assert.equal(holder.usedBytes, 0);

@@ -10,7 +10,6 @@ import { endsStep, type Steps } from "../../lib/concurrency/steps.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { parseRfc3339 } from "../../lib/go/rfc3339.ts";
 import { JsonScanner, parseDigits } from "./json-scanner.ts";
-import { type SourceEntry, sharedLabelCache, toSourceKey } from "./label-cache.ts";
 import { checkLabelMapSize, type RawStream, RawStreamCollector } from "./raw-stream.ts";
 import { RowsBuilder, tooMany } from "./rows-builder.ts";
 import { MAX_SECONDS } from "./timestamp-column.ts";
@@ -68,7 +67,7 @@ class PushReader {
     for (let index = 0; json.hasItem("}", index); index++) {
       switch (json.key()) {
         case "stream":
-          labelText = this.#readLabels();
+          labelText = formatLabelText(this.#readStringMap("a label", (what) => json.anyText(what)));
           break;
         case "labels":
           json.string("the labels");
@@ -85,22 +84,6 @@ class PushReader {
       }
     }
     return labelText;
-  }
-
-  #readLabels(): string {
-    const json = this.#json;
-    const key = toSourceKey(json.peekObject());
-    const cached = key && (sharedLabelCache.findSource("labels", key) as CachedLabels | undefined);
-    if (cached) {
-      json.at += key.length;
-      return cached.text;
-    }
-    const text = formatLabelText(this.#readStringMap("a label", (what) => json.anyText(what)));
-    if (key === undefined) return text;
-    const bytes = CACHED_LABELS_BYTES + key.length + text.length;
-    const entry: CachedLabels = { format: "labels", text, bytes, wasUsed: true };
-    sharedLabelCache.addSource(key, entry);
-    return text;
   }
 
   /** Reads a stream's list of entries. If the stream has several such lists, the last one wins. */
@@ -208,12 +191,6 @@ class PushReader {
   }
 }
 
-interface CachedLabels extends SourceEntry {
-  readonly text: string;
-}
-
-/** The memory of such an entry, besides its texts. */
-const CACHED_LABELS_BYTES = 160;
 /** The maximum number of members in one label or metadata object. */
 const MAX_MEMBERS = 1 << 18;
 const SECOND = 1_000_000_000n;

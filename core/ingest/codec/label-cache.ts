@@ -1,6 +1,6 @@
 /**
- * Caches parsed label sets by their text, since clients send the same ones for hours. For JSON and
- * OTLP, it also caches what a decoder makes of the bytes that describe a stream, its "source".
+ * Caches parsed label sets by their text, since clients send the same ones for hours. For OTLP, it
+ * also caches what the decoder makes of the bytes of a resource, which it calls a "source".
  */
 
 import { decodeLatin1 } from "../../lib/bytes/search.ts";
@@ -28,16 +28,16 @@ interface CacheEntry {
   wasUsed: boolean;
 }
 
-export type SourceFormat = "labels" | "otlp json" | "otlp protobuf";
+export type SourceFormat = "otlp json" | "otlp protobuf";
 
-/** The decoder of each format adds its own members. */
+/** otlp-streams.ts adds its own members. */
 export interface SourceEntry extends CacheEntry {
   readonly format: SourceFormat | undefined;
 }
 
 /** Returns one character for each byte, or undefined if there are too many to cache. */
-export function toSourceKey(bytes: Uint8Array | undefined): string | undefined {
-  return bytes && bytes.length <= MAX_CACHED_TEXT_LENGTH ? decodeLatin1(bytes) : undefined;
+export function toSourceKey(bytes: Uint8Array): string | undefined {
+  return bytes.length <= MAX_CACHED_TEXT_LENGTH ? decodeLatin1(bytes) : undefined;
 }
 
 /** A label set with its service name. It is one object, since a push looks up dozens. */
