@@ -9,6 +9,7 @@ import { compileOtlpRules } from "../../ingest/codec/otlp-rules.ts";
 import { OtlpStreamsBuilder } from "../../ingest/codec/otlp-streams.ts";
 import { IDEMPOTENCY_HEADER, IdempotencyCache } from "../../ingest/distributor/idempotency.ts";
 import { rawText } from "../../lib/bytes/raw-text.ts";
+import { release } from "../../lib/bytes/release.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { runStepsPaced } from "../../lib/concurrency/steps.ts";
 import { parseLabels } from "../../lib/labels/parse-labels.ts";
@@ -131,7 +132,8 @@ async function decodePush(
   body: PushBody,
   { codecs, clock }: ReceiverOptions,
 ): Promise<ReceivedStream[]> {
-  const { steps } = await openBody(body, codecs, MAX_BODY_BYTES);
+  const { steps, protobuf } = await openBody(body, codecs, MAX_BODY_BYTES);
+  if (protobuf !== undefined) release(protobuf.compressed);
   const streams = await runStepsPaced(steps, new Pacer(clock, undefined, "ingest"));
   return streams.map(({ labelText, rows }) => ({ labels: parseLabels(labelText), rows }));
 }
@@ -140,7 +142,10 @@ async function decodeOtlp(
   body: PushBody,
   { codecs, clock }: ReceiverOptions,
 ): Promise<ReceivedStream[]> {
-  const streams = new OtlpStreamsBuilder(compileOtlpRules(DEFAULT_LIMITS.otlp), clock.now());
+  // Only a server counts that cache against its memory and evicts from it.
+  const streams = new OtlpStreamsBuilder(compileOtlpRules(DEFAULT_LIMITS.otlp), clock.now(), {
+    cachesResources: false,
+  });
   const { steps } = await openOtlpBody(body, streams, codecs, MAX_BODY_BYTES);
   await runStepsPaced(steps, new Pacer(clock, undefined, "ingest"));
   return streams.take().map(({ labels, rows }) => ({

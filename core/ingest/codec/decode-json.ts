@@ -9,7 +9,7 @@ import { compareText } from "../../lib/bytes/text.ts";
 import { endsStep, type Steps } from "../../lib/concurrency/steps.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { parseRfc3339 } from "../../lib/go/rfc3339.ts";
-import { JsonScanner, parseDigits } from "./json-scanner.ts";
+import { JsonScanner, parseNanoseconds } from "./json-scanner.ts";
 import { checkLabelMapSize, type RawStream, RawStreamCollector } from "./raw-stream.ts";
 import { RowsBuilder, tooMany } from "./rows-builder.ts";
 import { MAX_SECONDS } from "./timestamp-column.ts";
@@ -163,17 +163,13 @@ class PushReader {
     return pairs;
   }
 
-  /** Parses the string just read as decimal nanoseconds, split at the last nine digits. */
+  /** Parses the string just read as decimal nanoseconds. */
   #parseTimestamp(): { seconds: number; nanos: number } {
     const { bytes, start, end } = this.#json;
     const signed = bytes[start] === MINUS || bytes[start] === PLUS;
-    const digitsStart = signed ? start + 1 : start;
-    const nanosStart = Math.max(digitsStart, end - NANO_DIGITS);
-    const seconds = parseDigits(bytes, digitsStart, nanosStart);
-    const nanos = parseDigits(bytes, nanosStart, end);
-    if (digitsStart === end || Number.isNaN(seconds + nanos)) {
-      throw this.#invalidValueError("decimal nanoseconds");
-    }
+    const time = parseNanoseconds(bytes, signed ? start + 1 : start, end);
+    if (time === undefined) throw this.#invalidValueError("decimal nanoseconds");
+    const { seconds, nanos } = time;
     const sign = bytes[start] === MINUS ? -1 : 1;
     // The timestamp must fit an int64, which ranges from -9223372036854775808 to
     // 9223372036854775807.
@@ -194,7 +190,6 @@ class PushReader {
 /** The maximum number of members in one label or metadata object. */
 const MAX_MEMBERS = 1 << 18;
 const SECOND = 1_000_000_000n;
-const NANO_DIGITS = 9;
 const MINUS = 0x2d;
 const PLUS = 0x2b;
 

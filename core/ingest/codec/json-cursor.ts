@@ -65,21 +65,6 @@ export class JsonCursor {
     throw this.unexpected('the closing "');
   }
 
-  /** Skips a string without unescaping it. */
-  protected skipString(): void {
-    const { bytes } = this;
-    for (let at = this.at + 1; at < bytes.length; at++) {
-      const byte = bytes[at]!;
-      if (byte === BACKSLASH) at++;
-      else if (byte === QUOTE) {
-        this.at = at + 1;
-        return;
-      }
-    }
-    this.at = bytes.length;
-    throw this.unexpected('the closing "');
-  }
-
   /** Creates an error that shows what was found at the cursor. */
   unexpected(expected: string): BadRequest {
     const found = this.at < this.bytes.length ? `found ${this.#excerpt()}` : "the body ends there";
@@ -130,8 +115,8 @@ export class JsonCursor {
         at += code > 0xffff ? 12 : 6;
         continue;
       }
-      const simple = next === undefined ? undefined : SIMPLE_ESCAPES.get(next);
-      if (simple === undefined) {
+      const simple = SIMPLE_ESCAPES[next ?? 0]!;
+      if (simple === 0) {
         this.at = at;
         throw this.unexpected("a JSON escape sequence");
       }
@@ -180,17 +165,9 @@ const LITERAL_BYTES = Uint8Array.from({ length: 128 }, (_, byte) =>
   /[-+.\w]/.test(String.fromCharCode(byte)) ? 1 : 0,
 );
 
-const SIMPLE_ESCAPES: ReadonlyMap<number, number> = new Map(
-  Object.entries({
-    '"': '"',
-    "\\": "\\",
-    "/": "/",
-    b: "\b",
-    f: "\f",
-    n: "\n",
-    r: "\r",
-    t: "\t",
-  }).map(([letter, char]) => [letter.charCodeAt(0), char.charCodeAt(0)]),
+/** For each byte after a backslash, the character that the two stand for, or 0. */
+const SIMPLE_ESCAPES = Uint8Array.from({ length: 256 }, (_, byte) =>
+  '\0"\\/\b\f\n\r\t'.charCodeAt('"\\/bfnrt'.indexOf(String.fromCharCode(byte)) + 1),
 );
 
 /** Writes a code point as UTF-8 and returns the offset after it. */

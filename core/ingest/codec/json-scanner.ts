@@ -126,33 +126,34 @@ export class JsonScanner extends JsonCursor {
    * not unescape strings or fully validate the JSON.
    */
   skipRaw(): void {
-    const bytes = this.bytes;
-    let depth = 0;
-    do {
-      const byte = this.peek();
-      if (byte === -1) throw this.unexpected("a value");
-      if (byte === QUOTE) this.skipString();
-      else if (byte === OPEN_BRACE || byte === OPEN_BRACKET) {
-        depth++;
-        this.at++;
-      } else if (byte === CLOSE_BRACE || byte === CLOSE_BRACKET) {
-        depth--;
-        this.at++;
-      } else if (byte === COMMA || byte === COLON) this.at++;
-      else this.literal();
-    } while (depth > 0 && this.at <= bytes.length);
+    const first = this.peek();
+    if (first !== OPEN_BRACE && first !== OPEN_BRACKET && first !== QUOTE) {
+      this.literal();
+      return;
+    }
+    const end = this.#findValueEnd();
+    this.at = end ?? this.bytes.length;
+    if (end === undefined) throw this.unexpected("the end of a value");
   }
 
   /** Returns the bytes of the object that comes next, if one does. It neither validates nor passes it. */
   peekObject(): Uint8Array | undefined {
+    const end = this.peek() === OPEN_BRACE ? this.#findValueEnd() : undefined;
+    return end === undefined ? undefined : this.bytes.subarray(this.at, end);
+  }
+
+  /** Returns the offset after the string, array or object at the cursor, if it ends. */
+  #findValueEnd(): number | undefined {
     const { bytes } = this;
-    if (this.peek() !== OPEN_BRACE) return undefined;
-    for (let at = this.at, depth = 0; at < bytes.length; at++) {
-      const byte = bytes[at]!;
+    const { length } = bytes;
+    for (let at = this.at, depth = 0; at < length; at++) {
+      let byte = bytes[at]!;
       if (byte === QUOTE) {
-        while (++at < bytes.length && bytes[at] !== QUOTE) if (bytes[at] === BACKSLASH) at++;
-      } else if (byte === OPEN_BRACE) depth++;
-      else if (byte === CLOSE_BRACE && --depth === 0) return bytes.subarray(this.at, at + 1);
+        while (++at < length && (byte = bytes[at]!) !== QUOTE) if (byte === BACKSLASH) at++;
+        if (at >= length) break;
+      } else if (byte === OPEN_BRACE || byte === OPEN_BRACKET) depth++;
+      else if (byte === CLOSE_BRACE || byte === CLOSE_BRACKET) depth--;
+      if (depth === 0) return at + 1;
     }
     return undefined;
   }
@@ -163,8 +164,22 @@ export class JsonScanner extends JsonCursor {
   }
 }
 
+const NANO_DIGITS = 9;
+
+/** Splits decimal nanoseconds at their last nine digits. Returns undefined unless all bytes are digits. */
+export function parseNanoseconds(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+): { seconds: number; nanos: number } | undefined {
+  const nanosStart = Math.max(start, end - NANO_DIGITS);
+  const seconds = parseDigits(bytes, start, nanosStart);
+  const nanos = parseDigits(bytes, nanosStart, end);
+  return start === end || Number.isNaN(seconds + nanos) ? undefined : { seconds, nanos };
+}
+
 /** Returns NaN if any byte is not a digit. */
-export function parseDigits(bytes: Uint8Array, start: number, end: number): number {
+function parseDigits(bytes: Uint8Array, start: number, end: number): number {
   let value = 0;
   for (let at = start; at < end; at++) {
     const digit = bytes[at]! - 0x30;

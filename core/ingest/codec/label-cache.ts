@@ -1,6 +1,6 @@
 /**
  * Caches parsed label sets by their text, since clients send the same ones for hours. For OTLP, it
- * also caches what the decoder makes of the bytes of a resource, which it calls a "source".
+ * also caches what the decoder makes of the bytes of a resource.
  */
 
 import { decodeLatin1 } from "../../lib/bytes/search.ts";
@@ -28,15 +28,15 @@ interface CacheEntry {
   wasUsed: boolean;
 }
 
-export type SourceFormat = "otlp json" | "otlp protobuf";
+export type ResourceFormat = "otlp json" | "otlp protobuf";
 
 /** otlp-streams.ts adds its own members. */
-export interface SourceEntry extends CacheEntry {
-  readonly format: SourceFormat | undefined;
+export interface ResourceEntry extends CacheEntry {
+  readonly format: ResourceFormat | undefined;
 }
 
 /** Returns one character for each byte, or undefined if there are too many to cache. */
-export function toSourceKey(bytes: Uint8Array): string | undefined {
+export function toResourceKey(bytes: Uint8Array): string | undefined {
   return bytes.length <= MAX_CACHED_TEXT_LENGTH ? decodeLatin1(bytes) : undefined;
 }
 
@@ -53,7 +53,7 @@ const NO_NAMES: readonly string[] = [];
 export class LabelCache {
   /** The entries by source text. The oldest is evicted first. */
   readonly #entries = new Map<string, ResolvedLabels>();
-  readonly #sources = new Map<string, SourceEntry>();
+  readonly #resources = new Map<string, ResourceEntry>();
   #maxBytes: number;
   #bytes = 0;
   #memory: MemoryReservation | undefined;
@@ -70,7 +70,7 @@ export class LabelCache {
 
   /** Call periodically, so that the labels of ended streams do not accumulate. */
   evictUnused(): void {
-    for (const entries of [this.#entries, this.#sources]) {
+    for (const entries of [this.#entries, this.#resources]) {
       for (const [key, entry] of entries) {
         if (!entry.wasUsed) this.#evict(entries, key);
         entry.wasUsed = false;
@@ -110,15 +110,15 @@ export class LabelCache {
     return entry;
   }
 
-  findSource(format: SourceFormat, key: string): SourceEntry | undefined {
-    const entry = this.#sources.get(key);
+  findResource(format: ResourceFormat, key: string): ResourceEntry | undefined {
+    const entry = this.#resources.get(key);
     if (entry?.format !== format) return undefined;
     entry.wasUsed = true;
     return entry;
   }
 
-  addSource(key: string, entry: SourceEntry): void {
-    this.#insert(this.#sources, key, entry);
+  addResource(key: string, entry: ResourceEntry): void {
+    this.#insert(this.#resources, key, entry);
   }
 
   #insert(entries: Map<string, CacheEntry>, key: string, entry: CacheEntry): void {
@@ -126,8 +126,8 @@ export class LabelCache {
     this.#bytes += entry.bytes - (entries.get(key)?.bytes ?? 0);
     entries.set(key, entry);
     if (this.#bytes > this.#maxBytes) {
-      // Sources save less time for their memory, so they go first.
-      for (const full of [this.#sources, this.#entries]) {
+      // Resources save less time for their memory, so they go first.
+      for (const full of [this.#resources, this.#entries]) {
         if (full.size === 0) continue;
         for (const oldest of full.keys()) {
           if (this.#bytes <= (1 - EVICTED_FRACTION) * this.#maxBytes) break;

@@ -7,7 +7,7 @@
 
 import { fromBase64 } from "../../lib/bytes/binary-text.ts";
 import { OffsetSteps, type Steps } from "../../lib/concurrency/steps.ts";
-import { type JsonScanner, parseDigits } from "./json-scanner.ts";
+import { type JsonScanner, parseNanoseconds } from "./json-scanner.ts";
 import type { TimestampHalves } from "./otlp-record.ts";
 import { setTime } from "./timestamp-column.ts";
 
@@ -126,13 +126,9 @@ export class OtlpJsonMemberReader {
   readTimestamp(): TimestampHalves {
     this.#json.enterScalar("nanoseconds");
     const { bytes, start, end } = this.#json;
-    // The last nine digits are the nanoseconds, and the digits before them are the seconds.
-    const nanosStart = Math.max(start, end - 9);
-    const seconds = parseDigits(bytes, start, nanosStart);
-    const nanos = parseDigits(bytes, nanosStart, end);
-    if (end === start || end - start > 20 || Number.isNaN(seconds + nanos))
-      throw this.#invalid("decimal nanoseconds");
-    setTime(TIME_SCRATCH, 0, seconds, nanos);
+    const time = end - start > 20 ? undefined : parseNanoseconds(bytes, start, end);
+    if (time === undefined) throw this.#invalid("decimal nanoseconds");
+    setTime(TIME_SCRATCH, 0, time.seconds, time.nanos);
     return [TIME_SCRATCH[0]!, TIME_SCRATCH[1]!];
   }
 

@@ -11,10 +11,10 @@ import { type ParsedLabels, SERVICE_NAME } from "../../model/labels.ts";
 import { BatchStream, type LabelMemo } from "../../model/push.ts";
 import { pickRows } from "../../storage/chunk/sort.ts";
 import {
-  type SourceEntry,
-  type SourceFormat,
+  type ResourceEntry,
+  type ResourceFormat,
   sharedLabelCache,
-  toSourceKey,
+  toResourceKey,
 } from "./label-cache.ts";
 import {
   addFieldsAsMetadata,
@@ -31,7 +31,7 @@ import {
   ValueLimiter,
 } from "./otlp-value.ts";
 import { checkLabelMapSize, LabelSizeLimiter } from "./raw-stream.ts";
-import { MAX_STREAMS, PushMetadata, RowsBuilder, tooMany } from "./rows-builder.ts";
+import { MAX_STREAMS, RowsBuilder, tooMany } from "./rows-builder.ts";
 import { UNKNOWN_SERVICE, withServiceName } from "./service-name.ts";
 
 export interface OtlpScope {
@@ -66,7 +66,7 @@ interface StreamIdentity extends ParsedLabels {
 }
 
 /** What the tenant's rules make of a resource. Later pushes find it by the resource's bytes. */
-interface Resource extends SourceEntry {
+interface Resource extends ResourceEntry {
   readonly rules: OtlpRules;
   readonly labels: ReadonlyMap<string, string>;
   /** Keyed by normalized name, since thousands of names may normalize to one. */
@@ -99,20 +99,20 @@ const NO_PAIRS: ReadonlyMap<string, string> = new Map();
 export class OtlpStreamsBuilder {
   readonly valueLimiter = new ValueLimiter();
   readonly #labelSizeLimiter = new LabelSizeLimiter();
-  readonly #pushMetadata = new PushMetadata();
   #printedChars = 0;
   readonly #rules: OtlpRules;
+  readonly #cachesResources: boolean;
   /** The timestamp for records that have none. */
   readonly #now: TimestampHalves;
   /** The lines of all streams. */
   readonly #text = new ByteWriter(1 << 14);
   readonly #streams = new Map<string, PendingStream>();
-  readonly #rows = new RowsBuilder(INITIAL_ROWS, this.#pushMetadata);
+  readonly #rows = new RowsBuilder(INITIAL_ROWS);
   readonly #streamOfRow: PendingStream[] = [];
   #resource: Resource | undefined;
   /** Set while a resource that is not in the cache is being read. */
   #uncached:
-    | { readonly key: string; readonly format: SourceFormat; readonly before: Usage }
+    | { readonly key: string; readonly format: ResourceFormat; readonly before: Usage }
     | undefined;
   #scopeMetadata = NO_PAIRS;
   /** Resource and scope metadata, merged at the first record. */
@@ -127,8 +127,9 @@ export class OtlpStreamsBuilder {
   #resourcesAndScopes = 0;
   #nestedNameChars = 0;
 
-  constructor(rules: OtlpRules, now: bigint) {
+  constructor(rules: OtlpRules, now: bigint, { cachesResources = true } = {}) {
     this.#rules = rules;
+    this.#cachesResources = cachesResources;
     const [low, high] = new Uint32Array(BigInt64Array.of(now).buffer);
     this.#now = [low!, high!];
   }
@@ -137,10 +138,10 @@ export class OtlpStreamsBuilder {
    * Begins the resource with these bytes if it is in the cache. If this returns false, the decoder
    * must read it and call `beginResource`.
    */
-  beginCachedResource(format: SourceFormat, bytes: Uint8Array): boolean {
-    const key = toSourceKey(bytes);
+  beginCachedResource(format: ResourceFormat, bytes: Uint8Array): boolean {
+    const key = this.#cachesResources ? toResourceKey(bytes) : undefined;
     if (key === undefined) return false;
-    const cached = sharedLabelCache.findSource(format, key) as Resource | undefined;
+    const cached = sharedLabelCache.findResource(format, key) as Resource | undefined;
     if (cached?.rules !== this.#rules) {
       this.#uncached = { key, format, before: this.#getUsage() };
       return false;
@@ -182,7 +183,7 @@ export class OtlpStreamsBuilder {
       bytes,
       wasUsed: true,
     };
-    if (format !== undefined) sharedLabelCache.addSource(key, resource);
+    if (format !== undefined) sharedLabelCache.addResource(key, resource);
     this.#uncached = undefined;
     this.#useResource(resource);
   }
@@ -315,7 +316,7 @@ export class OtlpStreamsBuilder {
       // The key differs from the name only for the members of a map.
       if (key !== name) this.#countChars(0, key.length);
       if (text === "") return;
-      target.set(this.#pushMetadata.normalizeName(key), text);
+      target.set(this.#rows.normalizeName(key), text);
     });
   }
 

@@ -29,26 +29,6 @@ export const MAX_STREAMS = 100_000;
 
 const MAX_CACHED_NAMES = 10_000;
 
-/** The metadata counters and name cache that all builders of one push share. */
-export class PushMetadata {
-  pairs = 0;
-  symbols = 0;
-  uncheckedSymbols = 0;
-  readonly #names = new Map<string, string>();
-
-  /** Normalizes a name to a valid label name, as Loki 3 does, so that queries can refer to it. */
-  normalizeName(text: string): string {
-    const cached = this.#names.get(text);
-    if (cached !== undefined) return cached;
-    if (text.length > MAX_NAME_CHARS)
-      throw tooMany("characters in one metadata name", MAX_NAME_CHARS);
-    if (this.#names.size === MAX_CACHED_NAMES) this.#names.clear();
-    const name = metadataName(text);
-    this.#names.set(text, name);
-    return name;
-  }
-}
-
 /** For each row, add its metadata pairs and then the row itself. */
 export class RowsBuilder {
   /** The number of rows so far. */
@@ -67,10 +47,12 @@ export class RowsBuilder {
   /** The map last passed to `addSharedPairs`, cached together with its symbol indexes. */
   #shared: ReadonlyMap<string, string> | undefined;
   #sharedSymbols: number[] = [];
-  readonly #pushMetadata: PushMetadata;
+  /** The counts that the limits of a push apply to. `truncate` does not lower them. */
+  #pairCount = 0;
+  #uncheckedSymbolCount = 0;
+  readonly #names = new Map<string, string>();
 
-  constructor(rows = INITIAL_ROWS, push = new PushMetadata()) {
-    this.#pushMetadata = push;
+  constructor(rows = INITIAL_ROWS) {
     // The columns share one buffer, since creating a buffer costs more than decoding a row.
     const buffer = new ArrayBuffer(20 * rows + 4);
     this.#times = new BigInt64Array(buffer, 0, rows);
@@ -148,8 +130,8 @@ export class RowsBuilder {
   }
 
   #countPairs(count: number): void {
-    this.#pushMetadata.pairs += count;
-    if (this.#pushMetadata.pairs > MAX_PAIRS) throw tooMany("metadata pairs", MAX_PAIRS);
+    this.#pairCount += count;
+    if (this.#pairCount > MAX_PAIRS) throw tooMany("metadata pairs", MAX_PAIRS);
   }
 
   #appendRow(start: number, end: number): number {
@@ -163,21 +145,33 @@ export class RowsBuilder {
     return row;
   }
 
+  /** Normalizes a name to a valid label name, as Loki 3 does, so that queries can refer to it. */
+  normalizeName(text: string): string {
+    const cached = this.#names.get(text);
+    if (cached !== undefined) return cached;
+    if (text.length > MAX_NAME_CHARS)
+      throw tooMany("characters in one metadata name", MAX_NAME_CHARS);
+    if (this.#names.size === MAX_CACHED_NAMES) this.#names.clear();
+    const name = metadataName(text);
+    this.#names.set(text, name);
+    return name;
+  }
+
   internName(name: string): number {
-    return this.internSymbol(this.#pushMetadata.normalizeName(name));
+    return this.internSymbol(this.normalizeName(name));
   }
 
   internSymbol(text: string): number {
     const cached = this.#symbolIndexes.get(text);
     if (cached !== undefined) return cached;
-    if (this.#pushMetadata.symbols++ === MAX_SYMBOLS)
+    if (this.#symbolIndexes.size === MAX_SYMBOLS)
       throw tooMany("distinct metadata names and values", MAX_SYMBOLS);
     this.#symbolIndexes.set(text, this.#symbols.length);
     return this.#pushSymbol(text);
   }
 
   appendName(name: string): number {
-    return this.appendSymbol(this.#pushMetadata.normalizeName(name));
+    return this.appendSymbol(this.normalizeName(name));
   }
 
   /**
@@ -185,9 +179,8 @@ export class RowsBuilder {
    * mostly unique IDs, for which a lookup is wasted.
    */
   appendSymbol(text: string): number {
-    if (this.#pushMetadata.uncheckedSymbols === MAX_UNCHECKED_SYMBOLS)
-      return this.internSymbol(text);
-    this.#pushMetadata.uncheckedSymbols++;
+    if (this.#uncheckedSymbolCount === MAX_UNCHECKED_SYMBOLS) return this.internSymbol(text);
+    this.#uncheckedSymbolCount++;
     return this.#pushSymbol(text);
   }
 

@@ -102,7 +102,7 @@ export function createLevelDetector(
         detectLevelFast(message, start, end) ??
         detectLevel(fromUtf8(message, start, end), settings);
   return {
-    names: STATING_NAMES.getOrInsertComputed(fields, () => [SEVERITY_NUMBER, ...fields]),
+    names: listStatingNames(fields),
     keywords: settings.discoverLogFormats ? undefined : KERNEL_ARGUMENT,
     ofStream() {
       const level = readLabel();
@@ -118,6 +118,11 @@ export function createLevelDetector(
 }
 
 const STATING_NAMES = new WeakMap<readonly string[], readonly string[]>();
+
+/** Returns the metadata names, besides `detected_level`, that may state a row's level. */
+function listStatingNames(fields: readonly string[]): readonly string[] {
+  return STATING_NAMES.getOrInsertComputed(fields, () => [SEVERITY_NUMBER, ...fields]);
+}
 
 /** Returns the level in a row's metadata or in its stream's labels, if there is one. */
 function findStatedLevel(
@@ -148,7 +153,7 @@ class StatedPairs {
 
   constructor({ metadata }: Block, fields: readonly string[]) {
     this.#metadata = metadata;
-    this.#names = [DETECTED_LEVEL, SEVERITY_NUMBER, ...fields];
+    this.#names = [DETECTED_LEVEL, ...listStatingNames(fields)];
     this.#isStating = new Int8Array(metadata?.symbols.length ?? 0);
   }
 

@@ -11,7 +11,7 @@ import { type ResolvedLabels, sharedLabelCache } from "../codec/label-cache.ts";
 import { encodePlainPush, type PlainPush } from "../codec/push-kernel.ts";
 import { createLevelDetector } from "./detect-level.ts";
 import { mayHaveEqualLines } from "./equal-lines.ts";
-import { getEntryLimits, hasValidLabels, type ValidationContext } from "./validate.ts";
+import { getEntryLimits, type ValidationContext, validateStreamLabels } from "./validate.ts";
 
 /** Returns undefined if the push needs the general path. It keeps `received` only if `isForwarded`. */
 export function checkPlainPush(
@@ -31,7 +31,7 @@ export function checkPlainPush(
         stream = sharedLabelCache.resolve(sentText, limits.discoverServiceName);
         const { labels, text: labelText } = stream;
         const named = { labels, labelText, memo: stream };
-        return hasValidLabels(named, context) ? named : undefined;
+        return validateStreamLabels(named, context) === undefined ? named : undefined;
       },
       limits: getEntryLimits(limits, now),
       levels: addsLevels ? createLevelDetector(message, limits, () => stream) : undefined,

@@ -89,40 +89,26 @@ class Validation {
   readonly #errors = new GroupedErrors();
   /** The HTTP statuses of the rejections. */
   readonly #statuses = new Set<number>();
-  readonly #tenant: Tenant;
-  readonly #policies: Policies;
-  readonly #nowMs: number;
+  readonly #context: ValidationContext;
   readonly #entryValidator: EntryValidator;
   readonly #discarded = new Map<Reason, { lines: number; bytes: number }>();
   #truncated = { lines: 0, bytes: 0 };
 
-  constructor({ tenant, limits, now }: { tenant: Tenant; limits: Limits; now: bigint }) {
-    this.#tenant = tenant;
-    this.#entryValidator = new EntryValidator(limits, now);
-    this.#policies = new Policies(limits);
-    this.#nowMs = nsToMs(now);
+  constructor(context: ValidationContext) {
+    this.#context = context;
+    this.#entryValidator = new EntryValidator(context.limits, context.now);
   }
 
   /** Returns the stream with its valid rows, or undefined if there are none. */
   validateStream(stream: PushStream): PushStream | undefined {
-    const { labels, labelText, memo } = stream;
-    const { limits } = this.#entryValidator;
+    const { limits } = this.#context;
     if (limits.maxLineSizeTruncate && limits.maxLineSize > 0)
       this.#truncate(rangeOf(stream), limits);
-    const rejection =
-      memo?.validUnder === limits
-        ? undefined
-        : validateLabels(labels, labelText, {
-            limits,
-            tenant: this.#tenant,
-            policies: this.#policies,
-            nowMs: this.#nowMs,
-          });
+    const rejection = validateStreamLabels(stream, this.#context);
     if (rejection !== undefined) {
       this.#discard(rejection, countRows(stream), countLineBytes(stream));
       return undefined;
     }
-    if (memo !== undefined) memo.validUnder = limits;
     const kept = this.#filterEntries(stream);
     if (kept !== undefined && limits.incrementDuplicateTimestamp)
       incrementDuplicateTimestamps(rangeOf(kept));
@@ -187,27 +173,21 @@ class Validation {
 
 // Validates the labels and the policy of a pushed stream.
 
-export function hasValidLabels(
+/** Returns why the whole stream is rejected, or undefined if it is valid. */
+export function validateStreamLabels(
   { labels, labelText, memo }: Omit<PushStream, "rows">,
-  { tenant, limits, now }: ValidationContext,
-): boolean {
-  if (memo?.validUnder === limits) return true;
-  const rules = { limits, tenant, policies: new Policies(limits), nowMs: nsToMs(now) };
-  if (validateLabels(labels, labelText, rules) !== undefined) return false;
-  if (memo !== undefined) memo.validUnder = limits;
-  return true;
+  context: ValidationContext,
+): Rejection | undefined {
+  if (memo?.validUnder === context.limits) return undefined;
+  const rejection = validateLabels(labels, labelText, context);
+  if (rejection === undefined && memo !== undefined) memo.validUnder = context.limits;
+  return rejection;
 }
 
-/** Returns why the whole stream is rejected, or undefined if it is valid. */
 function validateLabels(
   labels: Labels,
   text: string,
-  {
-    limits,
-    tenant,
-    policies,
-    nowMs,
-  }: { limits: Limits; tenant: Tenant; policies: Policies; nowMs: number },
+  { limits, tenant, now }: ValidationContext,
 ): Rejection | undefined {
   if (labels.length === 0) return MISSING_LABELS;
   const maxNames = limits.maxLabelNamesPerSeries;
@@ -223,13 +203,14 @@ function validateLabels(
     if (name === previousName) return duplicateName(text, name);
     previousName = name;
   }
+  const policies = new Policies(limits);
   const policy = policies.match(labels);
   const missing: string[] = [];
   for (const label of policies.enforced(policy))
     if (labelValue(labels, label) === "") missing.push(label);
   if (missing.length > 0) return missingEnforced(text, missing, { tenant, policy });
   const untilMs = policies.blockedUntilMs(policy);
-  if (untilMs <= nowMs) return undefined;
+  if (untilMs <= nsToMs(now)) return undefined;
   const { blockIngestionStatusCode: status } = limits;
   return policyBlocked(policy, { tenant, untilMs, status });
 }

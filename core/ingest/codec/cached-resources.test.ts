@@ -138,18 +138,18 @@ test("a cached resource counts toward the limit on the attributes of a push", ()
   assert.throws(() => decodeOtlp(false, request.take(), CONFIGS[0]!, []), /attributes and values/);
 });
 
-test("sources count against the cache's memory, and leave it before label sets do", () => {
+test("resources count against the cache's memory, and leave it before label sets do", () => {
   const holder = new MemoryBudget().holder("label_cache");
   const cache = new LabelCache(10_000);
   cache.reserveFrom(holder);
   const labels = cache.get('{a="b"}');
   for (let index = 0; index < 100; index++)
-    cache.addSource(`${index >> 1}`, { format: "otlp protobuf", bytes: 1000, wasUsed: true });
+    cache.addResource(`${index >> 1}`, { format: "otlp protobuf", bytes: 1000, wasUsed: true });
   assert.ok(holder.usedBytes > 5000 && holder.usedBytes <= 10_000);
   assert.equal(cache.get('{a="b"}'), labels);
-  assert.equal(cache.findSource("otlp protobuf", "0"), undefined);
-  assert.equal(cache.findSource("otlp json", "49"), undefined);
-  assert.ok(cache.findSource("otlp protobuf", "49"));
+  assert.equal(cache.findResource("otlp protobuf", "0"), undefined);
+  assert.equal(cache.findResource("otlp json", "49"), undefined);
+  assert.ok(cache.findResource("otlp protobuf", "49"));
   cache.evictUnused();
   cache.evictUnused();
   assert.equal(holder.usedBytes, 0);
