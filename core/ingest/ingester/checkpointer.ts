@@ -100,7 +100,8 @@ export class Checkpointer {
       parts.noteCheckpoint(manifest.parts);
       await wal.truncate(index);
       const checkpoint = { index, records: records.length };
-      await Promise.all([identity?.update({ checkpoint }), losses?.narrow()]);
+      const { lastReservedKey } = lines;
+      await Promise.all([identity?.update({ checkpoint, lastReservedKey }), losses?.narrow()]);
       await parts.removeRetired();
     } catch (error) {
       meter.count("loki_ingester_checkpoint_creations_failed_total", 1);

@@ -124,7 +124,10 @@ export class IngesterLifecycle {
     const recovery = new Recovery(this.#ingester, this.flusher);
     if (this.#disk !== undefined) {
       await this.#disk.remove(SPILL_FOLDER);
+      const { lines } = this.#ingester;
+      lines.reserveKey(this.#identity?.value.lastReservedKey ?? 0);
       await this.#replay(recovery, this.#disk);
+      await this.#identity?.update({ lastReservedKey: lines.lastReservedKey });
       await this.losses?.start(this.wasWalDamaged);
       await this.#ingester.indexer?.restore(this.#disk);
       await this.#ingester.parts.removeUnlistedFiles();

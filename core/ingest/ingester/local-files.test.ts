@@ -12,6 +12,7 @@ import { SimDisk } from "../../sim/disk.ts";
 import { Random } from "../../sim/random.ts";
 import { decodeSection } from "../../storage/part/section.ts";
 import { LOWER, randomText } from "../../storage/segment/testing/random-text.ts";
+import { latestCheckpoint } from "../../storage/wal/checkpoint.ts";
 import { FORMAT_GUARD } from "../../storage/wal/layout.ts";
 import { writeSyncedFile } from "../../storage/wal/small-files.ts";
 import type { Part } from "../recent/part.ts";
@@ -150,6 +151,33 @@ test("rows whose stream was named only in two lost parts are reported as lost", 
   await testbed.restart();
   await assertLines(testbed, () => true);
 });
+
+for (const leftover of ["parts/00000000.0", "00000000"]) {
+  test(`${leftover} of an earlier process, found without a manifest, moves no line to another stream`, async () => {
+    const testbed = await new Testbed().start();
+    await testbed.push("a", "old", [[START, "old"]]);
+    const before = testbed.disk.copy();
+    await testbed.ingester.seal();
+    const source = leftover.startsWith("parts/") ? testbed.disk : before;
+    const bytes = await source.read(leftover, 0, await source.size(leftover));
+    await testbed.lifecycle.flusher.flush();
+    await testbed.restart("process");
+    const lines = ["new 1", "new 2", "new 3"];
+    for (const [index, line] of lines.entries()) {
+      await testbed.push("a", "new", [[START + BigInt(1 + index) * SECOND, line]]);
+      if (index < 2) await testbed.ingester.seal();
+    }
+    // A removal may fail, and a power failure may undo it.
+    await writeSyncedFile(testbed.disk, leftover.replace("00.0", "09.0"), bytes);
+    const checkpoint = (await latestCheckpoint(testbed.disk))!;
+    flip(testbed.disk, `${checkpoint.name}/00000000`, 9);
+    await testbed.restart("process");
+    await testbed.lifecycle.acceptLoss();
+    await testbed.lifecycle.flusher.flush();
+    assert.deepEqual(await testbed.query("a", '{app="new"}'), lines);
+    assert.deepEqual(await testbed.query("a", '{app="old"}'), ["old"]);
+  });
+}
 
 test("a failed read is no loss, and is repeated", async () => {
   const testbed = await fill();

@@ -36,6 +36,8 @@ const MAX_VIEW_MS = 10 * 60_000;
 /** A key is a hash of the service in its high bits, so that similar rows are adjacent, and a counter. */
 export const KEYS_PER_SERVICE = 2 ** 32;
 const SERVICE_HASH_MASK = 2 ** 20 - 1;
+/** More chunks than one buffer can begin, and so more than arise between two checkpoints. */
+const RESERVED_KEYS = 2 ** 18;
 const NO_PARTS: ReadonlySet<Part> = new Set();
 
 export interface RecentLinesDeps {
@@ -120,6 +122,15 @@ export class RecentLines<Stream extends ChunkStream = ChunkStream> {
   reserveKey(key: number): void {
     const next = ((key % KEYS_PER_SERVICE) + 1) % KEYS_PER_SERVICE;
     if (next > this.#nextCounter || next === 0) this.#nextCounter = next;
+  }
+
+  /**
+   * The counter after which the next process must number its chunks. A recovery without a manifest also
+   * reads files that were to be removed, and would mix two streams that had the same key.
+   */
+  get lastReservedKey(): number {
+    // Starting over early leaves the counter room to follow the parts that are still listed.
+    return (this.#nextCounter + RESERVED_KEYS) % (KEYS_PER_SERVICE / 2);
   }
 
   /** Takes over the parts of an earlier process. Call it before the first row is appended. */

@@ -19,6 +19,8 @@ export interface DiskIdentity {
   readonly lastSegment?: number | undefined;
   /** The number of the last checkpoint, and how many records it has. */
   readonly checkpoint?: { readonly index: number; readonly records: number };
+  /** No file has a chunk whose key has a higher counter. */
+  readonly lastReservedKey?: number;
   /**
    * Without `contents`, the store has every line. If `lastSegment` differs from the field above, a
    * release that does not keep this record has written to the WAL since.
