@@ -10,6 +10,7 @@
  * response in `done`.
  */
 
+import { bytesEqual } from "../../../lib/bytes/equal.ts";
 import {
   type MessageInit,
   type MessageOf,
@@ -43,6 +44,7 @@ const CALL = message({
   isUnary: [3, bool],
   /** How the request is compressed, as the encoding of a chunk. */
   encoding: [4, uint],
+  /** The size of a compressed request after decompression. */
   requestBytes: [5, uint],
 });
 
@@ -83,13 +85,21 @@ export function encodeCall(header: MessageInit<typeof CALL>, request = NO_PAYLOA
   return frame;
 }
 
-/** Throws Corrupt. The request is a view of the frame. */
-export function decodeCall(frame: Uint8Array): { header: CallHeader; request: Uint8Array } {
-  let size = 0;
-  for (let index = HEADER_OFFSET - 1; index > 0; index--) size = 256 * size + (frame[index] ?? 0);
-  const end = HEADER_OFFSET + size;
-  if (end > frame.length) throw new Corrupt(`a call frame of ${frame.length} bytes is cut short`);
-  return { header: CALL.decode(frame.subarray(HEADER_OFFSET, end)), request: frame.subarray(end) };
+/** Decodes the call frames of one stream. The pushes of a tenant all have the same header. */
+export class CallDecoder {
+  #last: { readonly bytes: Uint8Array; readonly header: CallHeader } | undefined;
+
+  /** Throws Corrupt. The request is a view of the frame. */
+  decode(frame: Uint8Array): { header: CallHeader; request: Uint8Array } {
+    let size = 0;
+    for (let index = HEADER_OFFSET - 1; index > 0; index--) size = 256 * size + (frame[index] ?? 0);
+    const end = HEADER_OFFSET + size;
+    if (end > frame.length) throw new Corrupt(`a call frame of ${frame.length} bytes is cut short`);
+    const bytes = frame.subarray(HEADER_OFFSET, end);
+    if (this.#last === undefined || !bytesEqual(bytes, this.#last.bytes))
+      this.#last = { bytes: Uint8Array.from(bytes), header: CALL.decode(bytes) };
+    return { header: this.#last.header, request: frame.subarray(end) };
+  }
 }
 
 export function encodeFailure({ code, message, details }: RpcFailure): Uint8Array {

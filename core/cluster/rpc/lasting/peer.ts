@@ -77,7 +77,8 @@ class LastingPeer implements RpcPeer {
         ? await compressOnce(request, this.#deps)
         : { encoding: ENCODINGS.none, bytes: request };
       const { metadata = {} } = options;
-      const header = { path, metadata, isUnary: true, encoding, requestBytes: request.length };
+      const requestBytes = isCompressed ? request.length : 0;
+      const header = { path, metadata, isUnary: true, encoding, requestBytes };
       call.start(encodeCall(header, bytes));
       return (await call.read()).subarray(1);
     } catch (error) {

@@ -11,7 +11,7 @@ import {
 } from "../../../ports/rpc.ts";
 import { CALL_ENDED, findHandler, toCallFailure } from "../dispatch.ts";
 import type { CallHeader } from "./frames.ts";
-import { decodeCall, encodeFailure, encodeFrame, FRAME, LASTING_PATH } from "./frames.ts";
+import { CallDecoder, encodeFailure, encodeFrame, FRAME, LASTING_PATH } from "./frames.ts";
 
 export interface LastingServerDeps {
   readonly clock: Clock;
@@ -31,13 +31,14 @@ export function serveLastingStreams(handlers: RpcHandlers, deps: LastingServerDe
     const { clock, stopping } = deps;
     const endMs = clock.ticksMs() + MAX_AGE_MS;
     const input = frames[Symbol.asyncIterator]();
+    const decoder = new CallDecoder();
     let call: IncomingCall | undefined;
     outer.signal.addEventListener("abort", () => call?.abort());
     yield encodeFrame(FRAME.ready);
     for (let next = readUntilCall(input, undefined); ;) {
       const frame = await unlessAborted(stopping, next);
       if (frame === undefined || outer.signal.aborted) return;
-      const { header, request } = decodeCall(frame);
+      const { header, request } = decoder.decode(frame);
       call = new IncomingCall();
       next = readUntilCall(input, call);
       const context = { ...outer, metadata: header.metadata, signal: call.signal };
