@@ -257,6 +257,8 @@ test("a whole push is forwarded as it was received, and a damaged request cannot
     const whole = encodeForwarded(streams)!;
     assert.ok(whole.isCompressed);
     assert.deepEqual(whole.request.subarray(-received.length), received);
+    const first = encodeForwarded(streams.slice(0, 1))!;
+    assert.equal(openForwarded(first.request).encode(readLabels)?.streams.length, 1);
     for (let round = 0; round < 200; round++) {
       const damaged = encodeForwarded(streams.slice(round % 2 === 0 ? 0 : -1))!.request;
       damaged[random.int(0, Math.min(damaged.length, random.pick([40, 9999])))] = random.int(
