@@ -36,8 +36,10 @@ export class OtlpJsonMemberReader {
     const json = this.#json;
     let hasHeader = false;
     const deferredOffsets: number[] = [];
-    for (const key of this.keys(`what has a ${headerName}`)) {
+    for (const key of this.keys(`an item of ${headerName}Logs`)) {
       if (key === headerName) {
+        // Records may already have been read with the first.
+        if (hasHeader) throw json.unexpected(`only one ${headerName}`);
         hasHeader = true;
         readHeader();
       } else if (key !== listName) json.skip();

@@ -221,6 +221,11 @@ const INVALID_BODIES: Readonly<Record<string, PushInput & { readonly text: RegEx
     ),
     text: /^couldn't parse labels: 1:4: parse error: invalid UTF-8 rune/,
   },
+  "otlp json: two resources for the same records": {
+    path: OTLP_PATH,
+    body: '{"resourceLogs":[{"resource":{},"scopeLogs":[],"resource":{}}]}',
+    text: /expected only one resource/,
+  },
   "otlp json: a negative timestamp": {
     path: OTLP_PATH,
     body: otlpBody('{"timeUnixNano":"-1"}'),
