@@ -12,7 +12,7 @@ import { rawText } from "../../lib/bytes/raw-text.ts";
 import { release } from "../../lib/bytes/release.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { runStepsPaced } from "../../lib/concurrency/steps.ts";
-import { parseLabels } from "../../lib/labels/parse-labels.ts";
+import { parsePushedLabels } from "../../lib/labels/parse-labels.ts";
 import type { Block } from "../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";
@@ -135,7 +135,7 @@ async function decodePush(
   const { steps, protobuf } = await openBody(body, codecs, MAX_BODY_BYTES);
   if (protobuf !== undefined) release(protobuf.compressed);
   const streams = await runStepsPaced(steps, new Pacer(clock, undefined, "ingest"));
-  return streams.map(({ labelText, rows }) => ({ labels: parseLabels(labelText), rows }));
+  return streams.map(({ labelText, rows }) => ({ labels: parsePushedLabels(labelText), rows }));
 }
 
 async function decodeOtlp(

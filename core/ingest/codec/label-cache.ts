@@ -7,7 +7,7 @@ import { decodeLatin1 } from "../../lib/bytes/search.ts";
 import type { MemoryHolder, MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { internLabels } from "../../lib/labels/intern.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
-import { parseLabels } from "../../lib/labels/parse-labels.ts";
+import { parseLabels, parsePushedLabels } from "../../lib/labels/parse-labels.ts";
 import type { ParsedLabels } from "../../model/labels.ts";
 import { EVICTED_FRACTION } from "../../model/maps.ts";
 import type { LabelMemo } from "../../model/push.ts";
@@ -81,19 +81,24 @@ export class LabelCache {
 
   /** Returns the parsed labels. Throws BadRequest if the text is not a valid label set. */
   get(text: string): ParsedLabels {
-    const entry = this.#entries.get(text) ?? this.resolve(text, NO_NAMES);
-    entry.wasUsed = true;
-    return entry.sent ?? entry;
+    try {
+      const entry = this.#entries.get(text) ?? this.resolve(text, NO_NAMES);
+      entry.wasUsed = true;
+      return entry.sent ?? entry;
+    } catch {
+      // The cache holds only texts that a push may have.
+      return parse(text, parseLabels);
+    }
   }
 
-  /** Like `get`, followed by `withServiceName`. The memo lasts as long as the result is cached. */
+  /** Like `get` for a push, followed by `withServiceName`. The memo lasts as long as the result is cached. */
   resolve(text: string, names: readonly string[]): ResolvedLabels {
     const cached = this.#entries.get(text);
     if (cached?.names === names) {
       cached.wasUsed = true;
       return cached;
     }
-    const sent = cached?.sent ?? cached ?? parse(text);
+    const sent = cached?.sent ?? cached ?? parse(text, parsePushedLabels);
     const named = withServiceName(sent, names);
     const entry = {
       labels: named.labels,
@@ -144,8 +149,8 @@ export class LabelCache {
   }
 }
 
-function parse(text: string): ParsedLabels {
-  const labels = internLabels(parseLabels(text));
+function parse(text: string, read: typeof parseLabels): ParsedLabels {
+  const labels = internLabels(read(text));
   const canonical = printLabels(labels);
   // Most clients send the canonical form. Reuse their string then, to avoid storing two equal copies.
   return { labels, text: canonical === text ? text : canonical };

@@ -179,6 +179,15 @@ for (const leftover of ["parts/00000000.0", "00000000"]) {
   });
 }
 
+test("a start restores a stream whose label has U+FFFD, as OTLP and escapes allow", async () => {
+  const testbed = await new Testbed().start();
+  await testbed.push("a", "\ufffd", [[START, "in a part"]]);
+  await testbed.ingester.seal();
+  await testbed.push("a", "\ufffd\ufffd", [[START, "in the log"]]);
+  await testbed.restart("process");
+  assert.deepEqual(await testbed.query("a"), ["in a part", "in the log"]);
+});
+
 test("a failed read is no loss, and is repeated", async () => {
   const testbed = await fill();
   testbed.disk.faults.add({ op: "read", path: "parts/*" });

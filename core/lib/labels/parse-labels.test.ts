@@ -5,7 +5,7 @@ import * as fc from "fast-check";
 import { LabelCache } from "../../ingest/codec/label-cache.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { createLabels, printLabels } from "./labels.ts";
-import { parseLabels } from "./parse-labels.ts";
+import { parseLabels, parsePushedLabels } from "./parse-labels.ts";
 
 test("parseLabels() sorts names, reads escapes and drops empty values", () => {
   const check = (text: string, expected: [string, string][]) =>
@@ -36,10 +36,10 @@ test("parseLabels() sorts names, reads escapes and drops empty values", () => {
   ]);
 });
 
-test("parseLabels() rejects with Prometheus' error texts and positions", () => {
+test("parsePushedLabels() rejects with Prometheus' error texts and positions", () => {
   const check = (text: string, expected: string) =>
     assert.throws(
-      () => parseLabels(text),
+      () => parsePushedLabels(text),
       (error) =>
         error instanceof BadRequest && error.message === `couldn't parse labels: ${expected}`,
       text,
@@ -71,13 +71,10 @@ test("parseLabels() rejects with Prometheus' error texts and positions", () => {
 });
 
 test("parseLabels() reads what printLabels() writes", async () => {
-  const name = fc
-    .stringMatching(/^[a-zA-Z_][a-zA-Z0-9_]{0,8}$/)
-    .filter((text) => text !== "__name__");
-  // The parser rejects U+FFFD as invalid UTF-8.
-  const value = fc
-    .string({ unit: "binary", maxLength: 12 })
-    .filter((text) => !text.includes("\ufffd"));
+  const anyName = fc.stringMatching(/^[a-zA-Z_][a-zA-Z0-9_]{0,8}$/);
+  const name = fc.oneof(anyName, fc.constant("__name__"));
+  const anyUnit = fc.string({ unit: "binary", minLength: 1, maxLength: 1 });
+  const value = fc.string({ unit: fc.oneof(anyUnit, fc.constant("\ufffd")), maxLength: 12 });
   await fc.assert(
     fc.property(fc.dictionary(name, value), (object) => {
       const labels = createLabels(object);

@@ -16,6 +16,14 @@ export function parseLabels(text: string): Labels {
   return simple ?? createLabels(new LabelParser(text).parse());
 }
 
+/**
+ * Like `parseLabels`, but also rejects the name `__name__` and U+FFFD, which stands for invalid UTF-8.
+ * Labels can get both in other ways, such as OTLP, so the text that is printed from them may have both.
+ */
+export function parsePushedLabels(text: string): Labels {
+  return parseSimple(text) ?? createLabels(new LabelParser(text, true).parse());
+}
+
 /** The fast path for labels without escapes. Returns undefined if the full parser is needed. */
 function parseSimple(text: string): Labels | undefined {
   if (!SIMPLE.test(text)) return undefined;
@@ -48,10 +56,12 @@ interface Token {
 
 class LabelParser {
   readonly #text: string;
+  readonly #isPushed: boolean;
   #offset = 0;
 
-  constructor(text: string) {
+  constructor(text: string, isPushed = false) {
     this.#text = text;
+    this.#isPushed = isPushed;
   }
 
   parse(): Label[] {
@@ -71,7 +81,7 @@ class LabelParser {
       const name = this.#nextToken();
       if (name.kind === "}") return pairs;
       if (name.kind !== "identifier") throw this.#unexpected(name, 'identifier or "}"');
-      if (name.text === METRIC_NAME)
+      if (name.text === METRIC_NAME && this.#isPushed)
         throw this.#error(name.offset, `label name ${METRIC_NAME} is taken`);
       const equals = this.#nextToken();
       if (equals.kind !== "=") throw this.#unexpected(equals, '"="');
@@ -123,7 +133,7 @@ class LabelParser {
       if (char === "" || (char === "\n" && quoteMark !== "`")) {
         throw this.#error(start, `unterminated ${quoteMark === "`" ? "raw" : "quoted"} string`);
       }
-      if (char === "\ufffd") throw this.#error(start, "invalid UTF-8 rune");
+      if (char === "\ufffd" && this.#isPushed) throw this.#error(start, "invalid UTF-8 rune");
       if (char === "\\" && quoteMark !== "`") {
         const [text, size] = this.#decodeEscape(start, offset, quoteMark);
         value += text;
