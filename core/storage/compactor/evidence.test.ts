@@ -5,6 +5,7 @@ import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
+import { UploadClaims } from "../store/upload-claims.ts";
 import { MARKS_PREFIX } from "./keys.ts";
 import { Marker } from "./marks.ts";
 import { type PassOptions, runPass, runSweep } from "./pass.ts";
@@ -223,6 +224,28 @@ for (const rewritten of [[], [0], [1], [2], [1, 2]]) {
     const { sweep } = await pass();
     assert.equal(sweep!.chunksRestored, rewritten.length === 0 ? 0 : 1);
     for (const table of tables) assert.notDeepEqual(await listKeys(env.objects, table), [], table);
+  });
+}
+
+for (const moment of ["before the sweep", "while the sweep compares it"]) {
+  test(`a replaced chunk that a late replica claims ${moment} stays for another delay`, async (t) => {
+    const { env, pass, options } = await setUp();
+    const { name, key } = (await env.indexedChunks())[0]!;
+    await pass({}, JOIN);
+    await env.clock.advance(DELAY_MS);
+    const claims = new UploadClaims({ store: env.objects, prefix: "index/" }, "replica");
+    if (moment === "before the sweep") await claims.add(name);
+    const get = env.objects.get.bind(env.objects);
+    t.mock.method(env.objects, "get", async (...args: Parameters<typeof get>) => {
+      if (args[0] === key) await claims.add(name);
+      return await get(...args);
+    });
+    assert.equal((await runSweep(options())).chunksDeleted, 5);
+    assert.ok((await env.chunkKeys()).includes(key));
+    // The replica has died without indexing it.
+    await env.clock.advance(DELAY_MS);
+    await runSweep(options());
+    assert.ok(!(await env.chunkKeys()).includes(key));
   });
 }
 

@@ -11,7 +11,7 @@ import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { ignoreCorrupt } from "../../model/errors.ts";
 import type { ChunkName } from "../chunk/keys.ts";
 import { isObjectRefused } from "../objstore/failure.ts";
-import { readClaims } from "../store/upload-claims.ts";
+import { ClaimReader } from "../store/upload-claims.ts";
 import { IndexView, toChunkLocation } from "./index-lookup.ts";
 import { BlockReader, UncoveredLines } from "./line-coverage.ts";
 import type { Orphan, OrphanSearchOptions } from "./orphan-search.ts";
@@ -20,7 +20,7 @@ export async function selectOwnOrphans(
   orphans: readonly Orphan[],
   options: OrphanSearchOptions,
 ): Promise<Orphan[]> {
-  const isClaimed = await readClaims(options.indexes, orphans);
+  const { isClaimed } = await new ClaimReader(options.indexes, { wanted: orphans }).update();
   const own = orphans.filter(isClaimed);
   const unclaimed = orphans.filter((orphan) => !isClaimed(orphan));
   const index = await IndexView.read(unclaimed, options);

@@ -10,7 +10,7 @@ import { UNFINISHED_BACKUP_KEY } from "../repair/verify.ts";
 import { IDENTITY_PREFIX } from "../store/identity.ts";
 import { openIndexFile } from "../store/index/stored-index.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
-import { CLAIMS_PREFIX, readClaims } from "../store/upload-claims.ts";
+import { CLAIMS_PREFIX, ClaimReader } from "../store/upload-claims.ts";
 import {
   crossesMidnight,
   isBoltKey,
@@ -116,7 +116,7 @@ export class StoreCopy {
     const copiesClaims = this.#writer.selectsObject(CLAIMS_PREFIX);
     // A claim that belongs to the copy is reported if it is unreadable, like any other object.
     const read = copiesClaims ? this.#read.bind(this) : undefined;
-    this.#isClaimed = await readClaims(this.#options.indexes, undefined, read);
+    this.#isClaimed = (await new ClaimReader(this.#options.indexes, { read }).update()).isClaimed;
     if (copiesClaims) await this.#copyObjects(await listKeys(this.#options.objects, CLAIMS_PREFIX));
     for (const { store, prefix } of this.#options.indexes) {
       const tables = (await store.folders(prefix)).folders.filter(

@@ -11,6 +11,7 @@ import type { Labels } from "../../model/labels.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkName } from "../chunk/keys.ts";
+import { ClaimReader } from "../store/upload-claims.ts";
 import { Evidence, type EvidenceOptions, type Judgement, maySelect } from "./evidence.ts";
 import { type ObjectFailure, toChunkLocation } from "./index-lookup.ts";
 import { KeptIndexes } from "./kept-indexes.ts";
@@ -113,10 +114,14 @@ class Sweep {
   }
 
   async #settle({ files, marks }: MarkBatch, notDue: readonly string[]): Promise<void> {
-    const { objects, workers } = this.#options;
+    const { objects, workers, indexes, clock, delayMs } = this.#options;
     const recent = await findRecentMarks(marks, notDue, objects);
     const settled = new Set<string>();
     const isRecent = (mark: ChunkName) => recent.has(formatChunkName(mark));
+    // A replica that was away may upload a marked chunk again, and is then about to index it. Its claim
+    // lasts until that index is listed, so claims are read before the index, and again before deleting.
+    const claims = new ClaimReader(indexes, { wanted: marks, afterMs: clock.nowMs() - delayMs });
+    await claims.update();
     for await (const judgements of this.#evidence.judge(marks, isRecent)) {
       const apply = async (judgement: Judgement) => {
         const name = formatChunkName(judgement.mark);
@@ -125,7 +130,13 @@ class Sweep {
         });
       };
       const isObsolete = ({ verdict }: Judgement) => verdict.kind === "obsolete";
-      await mapConcurrent(judgements.filter(isObsolete), workers, apply);
+      const obsolete = judgements.filter(isObsolete);
+      if (obsolete.length > 0) await claims.update();
+      await mapConcurrent(
+        obsolete.filter(({ mark }) => !claims.isClaimed(mark)),
+        workers,
+        apply,
+      );
       await mapConcurrent(
         judgements.filter((other) => !isObsolete(other)),
         CONCURRENT_READS,

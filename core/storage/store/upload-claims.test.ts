@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { listKeys } from "./objects/list-keys.ts";
-import { readClaims, UploadClaims } from "./upload-claims.ts";
+import { ClaimReader, UploadClaims } from "./upload-claims.ts";
 
 test("a writer forgets the claim of a failed upload, and the store keeps it", async () => {
   const index = { store: new MemoryObjectStore(), prefix: "index/" };
@@ -13,5 +13,5 @@ test("a writer forgets the claim of a failed upload, and the store keeps it", as
     assert.equal((await listKeys(index.store, "")).length, expected);
     await claims.releaseAfter(async () => {});
   }
-  assert.ok((await readClaims([index]))(chunk));
+  assert.ok((await new ClaimReader([index]).update()).isClaimed(chunk));
 });

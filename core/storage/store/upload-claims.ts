@@ -9,7 +9,6 @@ import { Corrupt } from "../../model/errors.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkName } from "../chunk/keys.ts";
 import { isObjectRefused } from "../objstore/failure.ts";
-import { listKeys } from "./objects/list-keys.ts";
 
 export const CLAIMS_PREFIX = "lokits/uploads/";
 const CONCURRENT_DELETES = 16;
@@ -103,31 +102,54 @@ export class UploadClaims {
   }
 }
 
-/**
- * Returns whether a writer of one of the indexes has claimed a chunk. With `wanted`, only the claims
- * of those chunks take memory.
- */
-export async function readClaims(
-  indexes: readonly IndexPlace[],
-  wanted?: readonly ChunkName[],
-  read = (store: ObjectStore, key: string): Promise<Uint8Array | undefined> => store.get(key),
-): Promise<(chunk: ChunkName) => boolean> {
-  const wantedNames = wanted && new Set(wanted.map(formatClaimedName));
-  const claimed = new Set<unknown>();
-  for (const { store, prefix } of indexes) {
-    for (const key of await listKeys(store, CLAIMS_PREFIX)) {
-      try {
-        const bytes = await read(store, key);
-        if (bytes === undefined) continue;
-        const { index, chunks } = decodeVersionedJson(bytes);
-        if (index !== prefix || !Array.isArray(chunks)) continue;
-        for (const name of chunks) if (wantedNames?.has(name) ?? true) claimed.add(name);
-      } catch (error) {
-        if (!(error instanceof Corrupt)) throw error;
+interface ClaimReaderOptions {
+  /** Only the claims of these chunks take memory. */
+  readonly wanted?: readonly ChunkName[];
+  /** Claims that were written up to this time are ignored. */
+  readonly afterMs?: number;
+  readonly read?:
+    | ((store: ObjectStore, key: string) => Promise<Uint8Array | undefined>)
+    | undefined;
+}
+
+/** Finds the chunks that the writers of some indexes have claimed. */
+export class ClaimReader {
+  readonly #indexes: readonly IndexPlace[];
+  readonly #options: ClaimReaderOptions;
+  readonly #wantedNames: ReadonlySet<string> | undefined;
+  readonly #readKeys = new Set<string>();
+  readonly #claimed = new Set<unknown>();
+
+  constructor(indexes: readonly IndexPlace[], options: ClaimReaderOptions = {}) {
+    this.#indexes = indexes;
+    this.#options = options;
+    this.#wantedNames = options.wanted && new Set(options.wanted.map(formatClaimedName));
+  }
+
+  /** Whether any call of `update` has found a claim of the chunk. */
+  readonly isClaimed = (chunk: ChunkName): boolean => this.#claimed.has(formatClaimedName(chunk));
+
+  /** Reads the claims that are new since the last call. */
+  async update(): Promise<this> {
+    const { afterMs = -Infinity, read = (store, key) => store.get(key) } = this.#options;
+    for (const [number, { store, prefix }] of this.#indexes.entries()) {
+      for (const { key, modifiedMs = 0 } of await Array.fromAsync(store.list(CLAIMS_PREFIX))) {
+        if (modifiedMs <= afterMs || this.#readKeys.has(`${number} ${key}`)) continue;
+        try {
+          const bytes = await read(store, key);
+          this.#readKeys.add(`${number} ${key}`);
+          if (bytes === undefined) continue;
+          const { index, chunks } = decodeVersionedJson(bytes);
+          if (index !== prefix || !Array.isArray(chunks)) continue;
+          for (const name of chunks)
+            if (this.#wantedNames?.has(name) ?? true) this.#claimed.add(name);
+        } catch (error) {
+          if (!(error instanceof Corrupt)) throw error;
+        }
       }
     }
+    return this;
   }
-  return (chunk) => claimed.has(formatClaimedName(chunk));
 }
 
 export async function removeClaims(store: ObjectStore, beforeMs: number): Promise<void> {
