@@ -320,6 +320,19 @@ test("a part never gets the index that an earlier one of its name has left", asy
   assert.equal(await testbed.query("a", COUNT_QUERY), ENTRIES.length / 2);
 });
 
+test("a part that a start makes from the log and cannot write gets no earlier index", async (t) => {
+  const testbed = await fill();
+  const index = (await testbed.readFiles()).get("parts/00000000.0.index")!;
+  await writeSyncedFile(testbed.disk, "parts/00000004.0.index", index);
+  configureFastPaths("parts.bufferBytes=1");
+  t.after(() => configureFastPaths(""));
+  await testbed.restart("process", [{ op: "write", path: "parts/*" }]);
+  const part = testbed.ingester.lines.parts[4]!;
+  assert.ok(part.isInMemory);
+  assert.equal(part.index, undefined);
+  await assertLines(testbed);
+});
+
 test("an ingester starts on a full disk, answers queries, and frees the disk by a flush", async () => {
   const testbed = await fill(new Testbed(new SimDisk({ capacity: 1 << 20 })));
   const fillDisk = async () => (await testbed.disk.append("other")).write(new Uint8Array(1 << 20));

@@ -89,6 +89,8 @@ export class PartIndexer {
   /** Opens the indexes that an earlier process has left. Call it once, before any query. */
   async restore(disk: WalDisk): Promise<void> {
     for (const part of this.#lines.parts) {
+      // The replay has just made this part, so an index of its name is that of another.
+      if (part.isInMemory) continue;
       const path = part.path + INDEX_SUFFIX;
       const read = createFileReader(disk, part);
       try {
