@@ -146,10 +146,11 @@ export class PartIndexer {
   }
 
   #drop(isDropped: (index: PartIndex) => boolean): void {
-    for (const part of this.#lines.parts)
-      if (part.index !== undefined && isDropped(part.index)) part.index = undefined;
+    const dropped = this.#lines.parts.filter(({ index }) => index && isDropped(index));
+    for (const part of dropped) part.index = undefined;
     this.#pausedUntilMs = this.#deps.clock.ticksMs() + BACKOFF_MS;
-    this.#report();
+    // While memory is short, every reservation of the process calls this.
+    if (dropped.length > 0) this.#report();
   }
 
   async #update(): Promise<void> {
