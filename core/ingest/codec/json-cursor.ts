@@ -166,9 +166,9 @@ const LITERAL_BYTES = Uint8Array.from({ length: 128 }, (_, byte) =>
 );
 
 /** For each byte after a backslash, the character that the two stand for, or 0. */
-const SIMPLE_ESCAPES = Uint8Array.from({ length: 256 }, (_, byte) =>
-  '\0"\\/\b\f\n\r\t'.charCodeAt('"\\/bfnrt'.indexOf(String.fromCharCode(byte)) + 1),
-);
+const SIMPLE_ESCAPES = new Uint8Array(256);
+for (const letter of '"\\/bfnrt')
+  SIMPLE_ESCAPES[letter.charCodeAt(0)] = (JSON.parse(`"\\${letter}"`) as string).charCodeAt(0);
 
 /** Writes a code point as UTF-8 and returns the offset after it. */
 function putUtf8(bytes: Uint8Array, at: number, code: number): number {
