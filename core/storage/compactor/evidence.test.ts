@@ -8,8 +8,9 @@ import { listKeys } from "../store/objects/list-keys.ts";
 import { UploadClaims } from "../store/upload-claims.ts";
 import { MARKS_PREFIX } from "./keys.ts";
 import { Marker } from "./marks.ts";
-import { type PassOptions, runPass, runSweep } from "./pass.ts";
+import { createSweepOptions, type PassOptions, runPass, runSweep } from "./pass.ts";
 import type { RetentionSettings } from "./retention.ts";
+import { dueChunks } from "./sweep.ts";
 import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
 const DELAY_MS = 2 * HOUR_MS;
@@ -240,6 +241,10 @@ for (const moment of ["before the sweep", "while the sweep compares it"]) {
       if (args[0] === key) await claims.add(name);
       return await get(...args);
     });
+    // A full store deletes these to make room for the lease.
+    const sweepOptions = createSweepOptions(options().locations[0]!, options());
+    if (moment === "before the sweep")
+      assert.equal((await Array.fromAsync(dueChunks(sweepOptions))).length, 5);
     assert.equal((await runSweep(options())).chunksDeleted, 5);
     assert.ok((await env.chunkKeys()).includes(key));
     // The replica has died without indexing it.

@@ -114,29 +114,17 @@ class Sweep {
   }
 
   async #settle({ files, marks }: MarkBatch, notDue: readonly string[]): Promise<void> {
-    const { objects, workers, indexes, clock, delayMs } = this.#options;
+    const { objects, workers } = this.#options;
     const recent = await findRecentMarks(marks, notDue, objects);
     const settled = new Set<string>();
-    const isRecent = (mark: ChunkName) => recent.has(formatChunkName(mark));
-    // A replica that was away may upload a marked chunk again, and is then about to index it. Its claim
-    // lasts until that index is listed, so claims are read before the index, and again before deleting.
-    const claims = new ClaimReader(indexes, { wanted: marks, afterMs: clock.nowMs() - delayMs });
-    await claims.update();
-    for await (const judgements of this.#evidence.judge(marks, isRecent)) {
+    for await (const judgements of judgeDueMarks(marks, recent, this.#evidence, this.#options)) {
       const apply = async (judgement: Judgement) => {
         const name = formatChunkName(judgement.mark);
         await this.#attempt(judgement.mark, async () => {
           if (await this.#apply(judgement, recent.get(name))) settled.add(name);
         });
       };
-      const isObsolete = ({ verdict }: Judgement) => verdict.kind === "obsolete";
-      const obsolete = judgements.filter(isObsolete);
-      if (obsolete.length > 0) await claims.update();
-      await mapConcurrent(
-        obsolete.filter(({ mark }) => !claims.isClaimed(mark)),
-        workers,
-        apply,
-      );
+      await mapConcurrent(judgements.filter(isObsolete), workers, apply);
       await mapConcurrent(
         judgements.filter((other) => !isObsolete(other)),
         CONCURRENT_READS,
@@ -242,11 +230,33 @@ export async function* dueChunks(options: SweepOptions): AsyncGenerator<ChunkNam
   const { due, notDue } = await listMarkKeys(objects, clock.nowMs() - delayMs);
   for await (const { marks } of readMarkBatches(due, options)) {
     const recent = await findRecentMarks(marks, notDue, objects);
-    for await (const judgements of evidence.judge(marks, (mark) =>
-      recent.has(formatChunkName(mark)),
-    ))
-      for (const { mark, verdict } of judgements) if (verdict.kind === "obsolete") yield mark;
+    for await (const judgements of judgeDueMarks(marks, recent, evidence, options))
+      for (const { mark } of judgements.filter(isObsolete)) yield mark;
   }
+}
+
+/**
+ * Leaves out the obsolete chunks that a writer has claimed. A replica that was away may upload a marked
+ * chunk again, and is then about to index it. Its claim lasts until that index is listed, so claims are
+ * read before the index, and again before the caller deletes.
+ */
+async function* judgeDueMarks(
+  marks: readonly StoredMark[],
+  recent: ReadonlyMap<string, number>,
+  evidence: Evidence,
+  { indexes, clock, delayMs }: SweepOptions,
+): AsyncGenerator<Judgement[]> {
+  const claims = new ClaimReader(indexes, { wanted: marks, afterMs: clock.nowMs() - delayMs });
+  await claims.update();
+  const isRecent = (mark: ChunkName) => recent.has(formatChunkName(mark));
+  for await (const judgements of evidence.judge(marks, isRecent)) {
+    if (judgements.some(isObsolete)) await claims.update();
+    yield judgements.filter((one) => !isObsolete(one) || !claims.isClaimed(one.mark));
+  }
+}
+
+function isObsolete({ verdict }: Judgement): boolean {
+  return verdict.kind === "obsolete";
 }
 
 /**
