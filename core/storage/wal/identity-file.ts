@@ -19,7 +19,7 @@ export interface DiskIdentity {
   readonly lastSegment?: number | undefined;
   /** The number of the last checkpoint, and how many records it has. */
   readonly checkpoint?: { readonly index: number; readonly records: number };
-  /** No file has a chunk whose key has a higher counter. */
+  /** The next start numbers its chunks after this, so that their keys differ from those in leftover files. */
   readonly lastReservedKey?: number;
   /**
    * Without `contents`, the store has every line. If `lastSegment` differs from the field above, a
