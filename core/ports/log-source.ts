@@ -252,8 +252,9 @@ export interface MemoryIndex {
   readonly groups: readonly IndexedGroup[];
   /** Identifies the chunk's runs in the groups. */
   readonly key: number;
-  /** The chunk's runs in the groups of earlier parts must be ignored. Those rows count as text. */
-  readonly firstIndexedPart: number;
+  /** Only the groups of these parts, both inclusive, count. The chunk's runs in others are text. */
+  readonly firstPart: number;
+  readonly lastPart: number;
   /** Returns a span of some of the rows, or undefined if it would have none. */
   select(selection: MemorySelection): MemorySpan | undefined;
 }

@@ -3,6 +3,7 @@
  * shutdown the WAL has every line that the store lacks.
  */
 
+import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { WalLoss } from "../../model/wal-loss.ts";
@@ -34,6 +35,7 @@ interface StopOptions {
 }
 
 const FLUSH_RETRY_MS = 2000;
+const MAX_REWRITE_PAUSE_MS = 1000;
 const PROGRESS_PERIOD_MS = 5000;
 /** The folder of format 4 for scratch files, which may have text that is deleted later. */
 const SPILL_FOLDER = "spill";
@@ -400,8 +402,11 @@ export class IngesterLifecycle {
   }
 
   async #tidyParts(): Promise<void> {
-    const { parts } = this.#ingester;
-    await parts.tidy({ needsSpace: this.#needsSpace, signal: this.#stop.signal });
+    const { parts, indexer } = this.#ingester;
+    // Rewriting is much faster than indexing, and queries read the text of a part in between.
+    const timeout = { clock: this.#deps.clock, ms: MAX_REWRITE_PAUSE_MS };
+    const onRewritten = async () => indexer && (await waitAtMost(timeout, indexer.update()));
+    await parts.tidy({ needsSpace: this.#needsSpace, signal: this.#stop.signal, onRewritten });
     if (parts.hasRetiredListedParts && !this.#stop.signal.aborted) await this.#tryCheckpoint();
   }
 

@@ -235,7 +235,7 @@ class ChunkSpan implements MemorySpan, MemoryIndex {
   readonly lineBytes: number;
   readonly rows: number;
   readonly lateAppends: number;
-  readonly firstIndexedPart: number;
+  readonly #firstIndexedPart: number;
   /** An estimate of the rows that the indexes lack, and a time that none of them is before. */
   readonly #textBytes: number;
   readonly #textFirstMs: number;
@@ -251,7 +251,7 @@ class ChunkSpan implements MemorySpan, MemoryIndex {
     this.lineBytes = chunk.bytes;
     this.rows = chunk.rows;
     this.lateAppends = chunk.history.lateAppends;
-    this.firstIndexedPart = chunk.firstIndexedPart;
+    this.#firstIndexedPart = chunk.firstIndexedPart;
     this.#textBytes = textBytes;
     this.#textFirstMs = textFirstMs;
     this.#chunk = chunk;
@@ -281,6 +281,14 @@ class ChunkSpan implements MemorySpan, MemoryIndex {
 
   get key(): number {
     return this.#chunk.key;
+  }
+
+  get firstPart(): number {
+    return Math.max(this.#chunk.firstPart, this.#firstIndexedPart);
+  }
+
+  get lastPart(): number {
+    return this.#chunk.lastPart;
   }
 
   open(): Promise<BlockHandle[]> {
@@ -341,7 +349,7 @@ class ChunkSpan implements MemorySpan, MemoryIndex {
     const isRecent = groups === undefined && this.#textFirstMs > this.#chunk.firstMs;
     const minTime = maxBigInt(isRecent ? startOfMs(this.#textFirstMs) : this.minTime, low);
     const maxTime = minBigInt(this.maxTime, high);
-    const { firstIndexedPart } = this;
+    const firstIndexedPart = this.#firstIndexedPart;
     return minTime <= maxTime ? { minTime, maxTime, firstIndexedPart, groups } : undefined;
   }
 }

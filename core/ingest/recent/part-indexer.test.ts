@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { RowTuple } from "../../../fixtures/push/rows.ts";
+import { configureFastPaths } from "../../model/fast-paths.ts";
 import { newScanStats } from "../../model/stats.ts";
 import { Random } from "../../sim/random.ts";
 import { LOWER, randomText, times } from "../../storage/segment/testing/random-text.ts";
@@ -71,10 +72,10 @@ test("a query that began before the indexes were extended uses none of them for 
   disown(testbed, "nothing");
   await testbed.wait(6);
   const access = { stats: newScanStats() };
-  const { groups, key, firstIndexedPart } = lister.createSpan(foreign!)!.indexed!;
+  const { groups, key, firstPart } = lister.createSpan(foreign!)!.indexed!;
   const tables = await Promise.all(groups.map(({ listRuns }) => listRuns(access)));
   assert.deepEqual(
-    [firstIndexedPart, tables.filter(({ keys }) => keys.includes(key)).length],
+    [firstPart, tables.filter(({ keys }) => keys.includes(key)).length],
     [0, 3],
   );
   // The file now has other bytes, so the scan must fall back to the text.
@@ -138,4 +139,45 @@ test("a part of full chunks gets no index until its tenant is queried", async ()
   );
   await testbed.index();
   assert.deepEqual(await count(testbed), [100, 100]);
+});
+
+test("a query searches only the parts from a chunk's first to its last", async (t) => {
+  const testbed = await new Testbed().start();
+  // The keys of each part reach from "first" to "last", and so cover those of the selected streams.
+  for (const [second, app] of ["ended", "ended", "first", "young"].entries()) {
+    for (const name of ["first", app, "last"])
+      await testbed.push("a", name, [[START + BigInt(1 + second) * SECOND, "line"]]);
+    await testbed.index();
+  }
+  const searches = testbed.ingester.lines.parts.map(({ index }) =>
+    t.mock.method(index!.groups.get("a")![0]!.group, "searchLines"),
+  );
+  const query = 'sum(count_over_time({app=~"ended|young"} |= "line" [1h]))';
+  assert.equal(await testbed.query("a", query), 3);
+  assert.deepEqual(
+    searches.map(({ mock }) => mock.callCount()),
+    [1, 1, 0, 1],
+  );
+});
+
+test("parts are rewritten no faster than they are indexed", async (t) => {
+  configureFastPaths("parts.wastedBuffers=0");
+  t.after(() => configureFastPaths(""));
+  const testbed = new Testbed(undefined, { indexVisibilityDelayMs: 0, chunkRetainPeriodMs: 0 });
+  const unindexedCounts: number[] = [];
+  testbed.offloadIndexing = () =>
+    void unindexedCounts.push(testbed.ingester.lines.parts.filter(({ index }) => !index).length);
+  await testbed.start();
+  for (const second of [1n, 2n, 3n]) {
+    await testbed.push("a", "large", [[START + second * SECOND, "x".repeat(1000)]]);
+    await testbed.push("a", "small", [[START + second * SECOND, "x"]]);
+    await testbed.index();
+  }
+  await testbed.lifecycle.flushSelected(({ bytes }) => bytes > 1000);
+  await testbed.wait(60);
+  assert.deepEqual(
+    testbed.ingester.lines.parts.map(({ generation }) => generation),
+    [1, 1, 1],
+  );
+  assert.deepEqual(unindexedCounts, [1, 1, 1, 1, 1, 1]);
 });

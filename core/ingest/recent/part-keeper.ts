@@ -30,6 +30,14 @@ export interface PartList extends Omit<Manifest, "kind"> {
   readonly parts: readonly Part[];
 }
 
+interface TidyOptions {
+  /** Removes files without waiting for queries to end. */
+  readonly needsSpace?: boolean;
+  readonly signal?: AbortSignal;
+  /** Awaited after each rewrite. */
+  readonly onRewritten?: () => Promise<unknown>;
+}
+
 export class PartKeeper {
   /** Undefined while nothing may be written. */
   disk: WalDisk | undefined;
@@ -103,8 +111,8 @@ export class PartKeeper {
     });
   }
 
-  /** Rewrites and removes parts. With `needsSpace`, it does not wait for queries to end. */
-  async tidy({ needsSpace = false, signal }: { needsSpace?: boolean; signal?: AbortSignal } = {}) {
+  /** Rewrites and removes parts. */
+  async tidy({ needsSpace = false, signal, onRewritten }: TidyOptions = {}): Promise<void> {
     const lines = this.#lines;
     await this.removeRetired(needsSpace);
     this.#purgedChunks = this.#purgedChunks.filter(({ key }) => lines.chunks.has(key));
@@ -114,6 +122,7 @@ export class PartKeeper {
       const isPurged = part.hasDeletedText && this.#purgedChunks.length === 0;
       if (!isWasteful && !isPurged && part.lostFrames.size === 0) continue;
       await lines.lock.run(() => this.#rewriteIfWorthwhile(part, isPurged));
+      if (!lines.parts.includes(part)) await onRewritten?.();
     }
     await this.removeRetired(needsSpace);
   }

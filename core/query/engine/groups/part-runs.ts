@@ -13,16 +13,17 @@ import { findNextRow } from "../../../storage/segment/row-set.ts";
 import type { ScanBounds, ScanTarget } from "../spans/scan-order.ts";
 import type { GroupRuns } from "./batch-rows.ts";
 
-/** The numbers of a target: its key, the first part that counts, and the time in which it is needed. */
+/** The numbers of a target: its key, the parts that count, and the time in which it is needed. */
 const KEY = 0;
 const FIRST_PART = 1;
-const FIRST_MS = 2;
-const LAST_MS = 3;
+const LAST_PART = 2;
+const FIRST_MS = 3;
+const LAST_MS = 4;
 /** 1 if no other span may have its rows too. */
-const IS_ALONE = 4;
+const IS_ALONE = 5;
 /** The number of its stream's class, or UNCLASSIFIED. */
-const CLASS = 5;
-const FIELDS = 6;
+const CLASS = 6;
+const FIELDS = 7;
 const UNCLASSIFIED = -1;
 
 /** Targets with their numbers side by side, so that a loop over 100,000 does not visit their objects. */
@@ -61,7 +62,7 @@ export class PartTargets {
   }
 
   add(target: ScanTarget, { indexed, minTime, maxTime }: MemorySpan): void {
-    const { groups, key, firstIndexedPart } = indexed!;
+    const { groups, key, firstPart, lastPart } = indexed!;
     const { low, high } = target.extent ?? this.#timeRange;
     const { targets, numbers } = this.#byListing.getOrInsertComputed(groups, createTable);
     targets.push(target);
@@ -69,7 +70,7 @@ export class PartTargets {
     const firstMs = low <= minTime ? Number.NEGATIVE_INFINITY : this.#toFirstMs(low);
     const lastMs = high >= maxTime ? Number.POSITIVE_INFINITY : this.#toLastMs(high);
     const isAlone = Number(target.overlaps === undefined);
-    numbers.push(key, firstIndexedPart, firstMs, lastMs, isAlone, UNCLASSIFIED);
+    numbers.push(key, firstPart, lastPart, firstMs, lastMs, isAlone, UNCLASSIFIED);
   }
 
   /** Returns the groups that may have rows of some target. */
@@ -248,6 +249,7 @@ function mayHaveRows(source: GroupBounds, numbers: Float64Array, position: numbe
   return (
     source.lastMs >= numbers[offset + FIRST_MS]! &&
     source.firstMs <= numbers[offset + LAST_MS]! &&
-    source.part >= numbers[offset + FIRST_PART]!
+    source.part >= numbers[offset + FIRST_PART]! &&
+    source.part <= numbers[offset + LAST_PART]!
   );
 }
