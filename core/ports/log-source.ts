@@ -183,6 +183,8 @@ interface BaseSpan {
   open(): Promise<readonly BlockHandle[]>;
 }
 
+export type SpanBounds = Pick<BaseSpan, "minTime" | "maxTime">;
+
 /** A chunk in the object store. */
 export interface StoredSpan extends BaseSpan {
   readonly kind: "stored";
@@ -221,8 +223,10 @@ export interface MemorySpan extends BaseSpan {
   readonly isFilling?: boolean | undefined;
   /** Set if the index has narrowed the span to a small fraction of its rows. */
   readonly isSparse?: boolean | undefined;
+  /** It may leave out the rows outside `needed`, which spares reading a frame of every part. */
+  open(needed?: SpanBounds): Promise<readonly BlockHandle[]>;
   /** The blocks as plain data. Without it, they are decoded before they go to another thread. */
-  readonly data?: (() => Promise<SpanData | undefined>) | undefined;
+  readonly data?: ((needed?: SpanBounds) => Promise<SpanData | undefined>) | undefined;
   /** Set for an ingester's chunk. `open` and `data` return all rows, whether indexed or not. */
   readonly indexed?: MemoryIndex | undefined;
   /** Set if the span has all lines of an ingester's chunk. The same chunk has the same object. */

@@ -22,6 +22,7 @@ import type {
   MemorySelection,
   MemorySpan,
   Select,
+  SpanBounds,
   SpanData,
 } from "../../ports/log-source.ts";
 import { countRows } from "../../storage/segment/row-set.ts";
@@ -170,16 +171,16 @@ class Listing {
     return count;
   }
 
-  async open(request: RowRequest): Promise<BlockHandle[]> {
-    const blocks = await this.#read(request);
+  async open(request: RowRequest, needed: SpanBounds | undefined): Promise<BlockHandle[]> {
+    const blocks = await this.#read(clipRequest(request, needed));
     return blocks.map((block) => ({
       ...createInMemoryHandle(block, this.select),
       isDecoded: true,
     }));
   }
 
-  async getData(request: RowRequest): Promise<SpanData> {
-    return { kind: "held", blocks: await this.#read(request) };
+  async getData(request: RowRequest, needed: SpanBounds | undefined): Promise<SpanData> {
+    return { kind: "held", blocks: await this.#read(clipRequest(request, needed)) };
   }
 
   #read(request: RowRequest): Promise<InMemoryBlock[]> {
@@ -203,6 +204,15 @@ class Listing {
       for (const { reject } of batch) reject(error);
     }
   }
+}
+
+function clipRequest(request: RowRequest, needed: SpanBounds | undefined): RowRequest {
+  if (needed === undefined || request.text === undefined) return request;
+  const minTime = maxBigInt(request.text.minTime, needed.minTime);
+  const maxTime = minBigInt(request.text.maxTime, needed.maxTime);
+  const text = minTime <= maxTime ? { ...request.text, minTime, maxTime } : undefined;
+  const rangeBytes = request.chunk.estimateBytes(nsToMsCeil(minTime), nsToMsCeil(maxTime));
+  return { ...request, text, expectedBytes: Math.min(request.expectedBytes, rangeBytes) };
 }
 
 /** Returns the fraction of the tenant's frames that may have rows of the streams, or 1 for many. */
@@ -291,12 +301,12 @@ class ChunkSpan implements MemorySpan, MemoryIndex {
     return this.#chunk.lastPart;
   }
 
-  open(): Promise<BlockHandle[]> {
-    return this.#listing.open(this.#requestAll());
+  open(needed?: SpanBounds): Promise<BlockHandle[]> {
+    return this.#listing.open(this.#requestAll(), needed);
   }
 
-  data(): Promise<SpanData> {
-    return this.#listing.getData(this.#requestAll());
+  data(needed?: SpanBounds): Promise<SpanData> {
+    return this.#listing.getData(this.#requestAll(), needed);
   }
 
   select({ runs, bounds, textRange, textGroups }: MemorySelection): MemorySpan | undefined {
@@ -329,8 +339,8 @@ class ChunkSpan implements MemorySpan, MemoryIndex {
       bytes: lineBytes,
       lineBytes,
       isSparse: lineBytes <= MAX_SPARSE_FRACTION * chunk.bytes && text === undefined,
-      open: () => listing.open(request),
-      data: () => listing.getData(request),
+      open: (needed) => listing.open(request, needed),
+      data: (needed) => listing.getData(request, needed),
     };
   }
 

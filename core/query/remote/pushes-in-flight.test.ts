@@ -2,7 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";
+import { RowCollector } from "../../ingest/recent/row-collector.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
+import { sumRows } from "../../model/block.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import type { TestIngesters } from "../../server/grpc/testing/ingesters.ts";
 import { createReplicaCluster, replicaEntries } from "../../server/routes/testing/replicas.ts";
@@ -90,6 +92,24 @@ test("no lines are transferred because of a push in flight", async () => {
     );
     await runRangeQuery(querier, METRIC_QUERY);
     assert.ok(ingesters.traffic.bytes < 15_000, `${receivers}: ${ingesters.traffic.bytes} bytes`);
+  }
+});
+
+test("a replica that is a push ahead reads only that push", async (t) => {
+  const finish = t.mock.method(RowCollector.prototype, "finish");
+  for (const query of [
+    '{app="x"}',
+    'sum(count_over_time({app="x"} | line_format "a" |= "a" [5s]))',
+  ]) {
+    const latest = createQuietStreams(19, 20);
+    const { querier, ingesters } = await createCluster(createQuietStreams(0, 19), latest, [1, 2]);
+    for (const [rank, { ingester }] of ingesters.members.entries())
+      ingester.ownership!.locate = () => ({ rank, others: [], view: {} });
+    finish.mock.resetCalls();
+    await runRangeQuery(querier, query);
+    // The owner has 19 lines of each stream, and the others one more.
+    const counts = new Set(finish.mock.calls.map(({ result }) => sumRows(result!)));
+    assert.deepEqual(counts, new Set([19, 1]), query);
   }
 });
 

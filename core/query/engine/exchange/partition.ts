@@ -89,14 +89,12 @@ export function createTaskFetcher(
   stats: ScanStats,
 ): (partition: Partition) => Promise<TaskStream[]> {
   // A span that crosses into the stream's next range is fetched once.
-  const crossing = new Map<Span, Promise<SpanData | undefined>>();
+  const crossing = new Map<OrderedSpan, Promise<SpanData | undefined>>();
   const fetchSpan = async (ordered: OrderedSpan, range: ScanRange): Promise<TaskSpan[]> => {
     const { span } = ordered;
-    const fetched =
-      crossing.get(span) ??
-      (span.kind !== "remote" && span.data ? span.data() : decodeLocally(span, stats));
-    if (range.maxTime !== undefined && range.maxTime < ordered.high) crossing.set(span, fetched);
-    else crossing.delete(span);
+    const fetched = crossing.get(ordered) ?? fetchData(ordered, stats);
+    if (range.maxTime !== undefined && range.maxTime < ordered.high) crossing.set(ordered, fetched);
+    else crossing.delete(ordered);
     const data = await fetched;
     if (data === undefined) return [];
     return clipToRange(ordered, range).map(({ low: minTime, high: maxTime }) => {
@@ -111,6 +109,15 @@ export function createTaskFetcher(
     return { stream: { labels, fingerprint }, spans: spans.flat() };
   };
   return ({ ranges }) => Promise.all(ranges.map(fetchRange));
+}
+
+function fetchData(
+  { span, low, high }: OrderedSpan,
+  stats: ScanStats,
+): Promise<SpanData | undefined> {
+  if (span.kind === "stored") return span.data();
+  const data = span.kind === "memory" ? span.data?.({ minTime: low, maxTime: high }) : undefined;
+  return data ?? decodeLocally(span, stats);
 }
 
 /** Decodes a span that has no serializable form. */

@@ -20,13 +20,23 @@ import { parseLogQuery } from "../../../logql/syntax/parse.ts";
 import type { Block, StreamId } from "../../../model/block.ts";
 import type { PushStream } from "../../../model/push.ts";
 import { newScanStats } from "../../../model/stats.ts";
-import type { BlockHandle, Select, Span, StreamSpans } from "../../../ports/log-source.ts";
+import type {
+  BlockHandle,
+  Select,
+  Span,
+  SpanBounds,
+  StreamSpans,
+} from "../../../ports/log-source.ts";
 import type { ServerCallContext } from "../../../ports/rpc.ts";
 import { LinePipeline } from "../../../query/engine/operators/pipeline.ts";
 import { decodeMessage } from "../../../query/engine/plan/message.ts";
 import { planLogScan } from "../../../query/engine/plan/physical.ts";
 import { IndexScan } from "../../../query/engine/scan/index-scan.ts";
-import { listSpans, overlapsWindow } from "../../../query/engine/spans/scan-order.ts";
+import {
+  estimateBytesWithin,
+  listSpans,
+  overlapsWindow,
+} from "../../../query/engine/spans/scan-order.ts";
 import { UNMERGED_LABELS_MARKER } from "../../../query/remote/response-streams.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { pickRows } from "../../../storage/chunk/sort.ts";
@@ -35,6 +45,9 @@ import { createSourceRestrictor, type IngesterQueryDeps } from "./scope.ts";
 /** The encoding overhead of an entry, and of a metadata name or value. */
 const ENTRY_OVERHEAD_BYTES = 20;
 const SYMBOL_OVERHEAD_BYTES = 3;
+/** The windows that are open at once take less memory than one full chunk, unless the last is larger. */
+const MAX_OPEN_BYTES = 4 << 20;
+const OPEN_SPAN_BYTES = 1024;
 
 /**
  * Yields encoded response messages with the rows that pass the query's pipeline. If the querier
@@ -58,8 +71,10 @@ export async function* serveRows(
   const batch: PushStream[] = [];
   let batchBytes = 0;
   const streams = await narrowByIndex(await source.streams(select), expr, select, deps);
-  for (const { stream, spans } of streams) {
-    for await (const { block, range } of readBlocks(spans, select, pacer)) {
+  const bounds = { minTime: from, maxTime: through - 1n };
+  const windows = streams.map(({ stream, spans }) => ({ stream, spans, ...bounds }));
+  for await (const [{ stream }, handles] of openWindows(windows)) {
+    for await (const { block, range } of readBlocks(handles, bounds, pacer)) {
       const passed = await pipeline.run({ stream, block }, range);
       for (const { rows, bytes } of splitRowsByMessageSize(block, passed.rows.slice())) {
         if (batchBytes > 0 && batchBytes + bytes > MESSAGE_BYTES) {
@@ -99,22 +114,44 @@ export async function narrowByIndex(
 }
 
 /**
- * Yields each block that overlaps the time range, together with the block's rows in that range.
- * `from` is inclusive and `through` is exclusive.
+ * Yields each window with the blocks of its spans. An ingester's chunks share frames, so many small
+ * windows are opened together.
  */
+export async function* openWindows<Window extends SpanBounds & Pick<StreamSpans, "spans">>(
+  windows: readonly Window[],
+): AsyncGenerator<[Window, BlockHandle[]]> {
+  for (let next = 0; next < windows.length;) {
+    const opening: Promise<[Window, BlockHandle[]]>[] = [];
+    for (let bytes = 0; bytes < MAX_OPEN_BYTES && next < windows.length; next++) {
+      const window = windows[next]!;
+      const range = toRange(window);
+      const spans = window.spans.filter((span) => overlapsWindow(span, range));
+      for (const span of spans) bytes += OPEN_SPAN_BYTES + estimateBytesWithin(span, range);
+      const blocks = spans.map((span) =>
+        span.kind === "memory" ? span.open(window) : span.open(),
+      );
+      opening.push(Promise.all(blocks).then((lists) => [window, lists.flat()]));
+    }
+    yield* await Promise.all(opening);
+  }
+}
+
+/** Yields each block that overlaps the bounds, together with the block's rows within them. */
 export async function* readBlocks(
-  spans: readonly Span[],
-  window: Pick<Select, "from" | "through">,
+  handles: readonly BlockHandle[],
+  bounds: SpanBounds,
   pacer: Pacer,
 ) {
-  const overlaps = (candidate: Span | BlockHandle) => overlapsWindow(candidate, window);
-  for (const span of spans.filter(overlaps)) {
-    for (const handle of (await span.open()).filter(overlaps)) {
-      await pacer.step();
-      const block = await handle.read();
-      yield { block, range: rowsWithin(block, window.from, window.through) };
-    }
+  const range = toRange(bounds);
+  for (const handle of handles.filter((candidate) => overlapsWindow(candidate, range))) {
+    await pacer.step();
+    const block = await handle.read();
+    yield { block, range: rowsWithin(block, range.from, range.through) };
   }
+}
+
+export function toRange({ minTime, maxTime }: SpanBounds): Pick<Select, "from" | "through"> {
+  return { from: minTime, through: maxTime + 1n };
 }
 
 /** Splits the selected rows into blocks that each fill about one gRPC message. */

@@ -15,7 +15,14 @@ import type { Block, StreamBlock, StreamId } from "../../../model/block.ts";
 import { type BlockRow, buildBlock, readRowMetadata } from "../../../model/build-block.ts";
 import type { PushStream } from "../../../model/push.ts";
 import { newScanStats } from "../../../model/stats.ts";
-import type { Select, Span, StreamSpans, StreamWindow } from "../../../ports/log-source.ts";
+import type {
+  BlockHandle,
+  Select,
+  Span,
+  SpanBounds,
+  StreamSpans,
+  StreamWindow,
+} from "../../../ports/log-source.ts";
 import { deriveMemorySpan } from "../../../ports/log-source.ts";
 import type { Direction } from "../../../ports/query-service.ts";
 import { type RowItems, readOrderedRows } from "../../../query/engine/lines/ordered-rows.ts";
@@ -25,9 +32,9 @@ import { planLogScan } from "../../../query/engine/plan/physical.ts";
 import type { PartialResultCache } from "../../../query/engine/scan/partial-results.ts";
 import type { PushdownOptions } from "../../../query/engine/scan/pushdown-server.ts";
 import { SourceScanner } from "../../../query/engine/scan/scanner.ts";
-import { clipBlock } from "../../../query/engine/spans/scan-order.ts";
+import { clipBlock, estimateBytesWithin } from "../../../query/engine/spans/scan-order.ts";
 import { clipWindow, coverBlocks, type SizedWindow } from "../../../query/remote/windows.ts";
-import { narrowByIndex, readBlocks, splitRowsByMessageSize } from "./rows.ts";
+import { narrowByIndex, openWindows, readBlocks, splitRowsByMessageSize, toRange } from "./rows.ts";
 import type { IngesterQueryDeps } from "./scope.ts";
 
 type Deps = IngesterQueryDeps & Pick<PushdownOptions, "workers" | "memory">;
@@ -123,10 +130,13 @@ export class SnapshotLines {
     this.#fetchPipeline ??= new LinePipeline(log, context, NO_LABELS);
     const batch = new RowBatch();
     const unsent: SizedStreamWindow[] = [];
-    for (const [index, window] of windows.entries()) {
+    const narrowed = windows.map(({ minTime, maxTime }, index) => {
       const { stream } = streams[index]!;
-      const spans = this.#narrowed.get(stream)!;
-      const pieces = maxBytes === 0 ? [window] : await listPieces(spans, window);
+      return { index, stream, spans: this.#narrowed.get(stream)!, minTime, maxTime };
+    });
+    for await (const [window, handles] of openWindows(narrowed)) {
+      const { index, stream } = window;
+      const pieces = maxBytes === 0 ? [window] : listPieces(handles, window);
       if (direction === "backward") pieces.reverse();
       const bytesBefore = batch.totalBytes;
       for (const piece of pieces) {
@@ -134,8 +144,7 @@ export class SnapshotLines {
           unsent.push({ ...piece, stream: index });
           continue;
         }
-        const bounds = { from: piece.minTime, through: piece.maxTime + 1n };
-        for await (const { block, range } of readBlocks(spans, bounds, this.#pacer)) {
+        for await (const { block, range } of readBlocks(handles, piece, this.#pacer)) {
           const passed = await this.#fetchPipeline.run({ stream, block }, range);
           yield* batch.add(index, block, passed.rows.slice());
         }
@@ -197,16 +206,13 @@ export function* sendPage({ byPosition, end }: PageRows) {
 }
 
 /** Returns disjoint windows of about one block each, which cover the lines within a window. */
-async function listPieces(spans: readonly Span[], window: StreamWindow): Promise<SizedWindow[]> {
-  const blocks: SizedWindow[] = [];
-  for (const span of spans) {
-    if (span.maxTime < window.minTime || span.minTime > window.maxTime) continue;
-    for (const { minTime, maxTime, bytes: lineBytes } of await span.open()) {
-      const part = clipWindow({ minTime, maxTime, lineBytes }, window);
-      if (part !== undefined) blocks.push(part);
-    }
-  }
-  return coverBlocks(blocks);
+function listPieces(handles: readonly BlockHandle[], window: SpanBounds): SizedWindow[] {
+  return coverBlocks(
+    handles.flatMap(
+      ({ minTime, maxTime, bytes }) =>
+        clipWindow({ minTime, maxTime, lineBytes: bytes }, window) ?? [],
+    ),
+  );
 }
 
 /** A span that the window cuts within the page's range loses its index. */
@@ -225,8 +231,11 @@ function clipStream(
       maxTime >= minBigInt(span.maxTime, through - 1n)
     )
       return [span];
-    const open = async () => (await span.open()).flatMap((handle) => clipBlock(handle, window));
-    return [deriveMemorySpan(span, { minTime, maxTime, open, data: undefined })];
+    const open = async () =>
+      (await span.open(window)).flatMap((handle) => clipBlock(handle, window));
+    const bytes = Math.ceil(estimateBytesWithin(span, toRange(window)));
+    const sizes = { bytes: Math.min(span.bytes, bytes), lineBytes: bytes };
+    return [deriveMemorySpan(span, { minTime, maxTime, ...sizes, open, data: undefined })];
   });
   return { stream: whole.stream, spans };
 }
