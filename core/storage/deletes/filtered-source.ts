@@ -12,9 +12,10 @@ import type {
   BlockHandle,
   LogSource,
   ReadHints,
-  RowSelection,
   Select,
   Span,
+  SpanBounds,
+  SpanData,
   StreamSpans,
 } from "../../ports/log-source.ts";
 import {
@@ -60,11 +61,6 @@ export function hideDeletedLines(source: LogSource, filters: DeleteFilters): Log
   return { ...wrapSource((read) => read(source)), streams };
 }
 
-interface TimeBounds {
-  readonly minTime: bigint;
-  readonly maxTime: bigint;
-}
-
 /** Filters the spans of one stream within the queried time range. */
 export class SpanDeleteFilter {
   readonly #deletes: StreamDeletes;
@@ -93,16 +89,28 @@ export class SpanDeleteFilter {
     const portion = this.#deletedPortion(span);
     if (portion === "all") return undefined;
     if (portion === "none") return span;
-    const open = async (selection?: RowSelection) =>
-      (await span.open(selection)).flatMap((handle) => this.#filterBlock(handle) ?? []);
     // Filtering needs the lines, so an ingester must not aggregate this span remotely.
-    if (span.kind === "remote") return { ...span, open, pushdown: undefined };
-    const data = async (selection?: RowSelection) => {
-      const found = await span.data!(selection);
-      return found === undefined ? undefined : { ...found, deletes: this.#requests };
+    if (span.kind === "remote")
+      return { ...span, open: this.#filterOpen(span), pushdown: undefined };
+    if (span.kind === "memory") {
+      const data = span.data && this.#attachDeletes(span.data.bind(span));
+      return deriveMemorySpan(span, { open: this.#filterOpen(span), data });
+    }
+    const data = this.#attachDeletes(span.data.bind(span));
+    return deriveStoredSpan(span, { open: this.#filterOpen(span), data, hasDeletes: true });
+  }
+
+  /** Each kind of span has its own way to select rows. */
+  #filterOpen<Rows>(span: { open(rows?: Rows): Promise<readonly BlockHandle[]> }) {
+    return async (rows?: Rows): Promise<BlockHandle[]> =>
+      (await span.open(rows)).flatMap((handle) => this.#filterBlock(handle) ?? []);
+  }
+
+  #attachDeletes<Rows>(getData: (rows?: Rows) => Promise<SpanData | undefined>) {
+    return async (rows?: Rows): Promise<SpanData | undefined> => {
+      const found = await getData(rows);
+      return found && { ...found, deletes: this.#requests };
     };
-    if (span.kind === "memory") return deriveMemorySpan(span, { open, data: span.data && data });
-    return deriveStoredSpan(span, { open, data, hasDeletes: true });
   }
 
   #filterBlock(handle: BlockHandle): BlockHandle | undefined {
@@ -123,7 +131,7 @@ export class SpanDeleteFilter {
    * Returns how much of a time range is deleted, considering only the part inside the queried
    * range.
    */
-  #deletedPortion({ minTime, maxTime }: TimeBounds): "all" | "some" | "none" {
+  #deletedPortion({ minTime, maxTime }: SpanBounds): "all" | "some" | "none" {
     const from = minTime > this.#from ? minTime : this.#from;
     const last = maxTime < this.#last ? maxTime : this.#last;
     if (from > last || !this.#deletes.touches(from, last)) return "none";
