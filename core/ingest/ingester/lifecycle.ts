@@ -35,7 +35,7 @@ interface StopOptions {
 }
 
 const FLUSH_RETRY_MS = 2000;
-const MAX_REWRITE_PAUSE_MS = 1000;
+const MAX_REWRITE_PAUSE_MS = 4000;
 const PROGRESS_PERIOD_MS = 5000;
 /** The folder of format 4 for scratch files, which may have text that is deleted later. */
 const SPILL_FOLDER = "spill";
@@ -403,9 +403,15 @@ export class IngesterLifecycle {
 
   async #tidyParts(): Promise<void> {
     const { parts, indexer } = this.#ingester;
-    // Rewriting is much faster than indexing, and queries read the text of a part in between.
+    // Rewriting is much faster than indexing, and queries read the text of a part in between. An
+    // indexer that is behind is not awaited again, or the stored rows would fill the disk.
     const timeout = { clock: this.#deps.clock, ms: MAX_REWRITE_PAUSE_MS };
-    const onRewritten = async () => indexer && (await waitAtMost(timeout, indexer.update()));
+    let keepsUp = indexer !== undefined;
+    const onRewritten = async () => {
+      if (!keepsUp) return;
+      const updated = indexer!.update().then(() => true);
+      keepsUp = (await waitAtMost(timeout, updated)) ?? false;
+    };
     await parts.tidy({ needsSpace: this.#needsSpace, signal: this.#stop.signal, onRewritten });
     if (parts.hasRetiredListedParts && !this.#stop.signal.aborted) await this.#tryCheckpoint();
   }

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import type { RowTuple } from "../../../fixtures/push/rows.ts";
 import { configureFastPaths } from "../../model/fast-paths.ts";
 import { newScanStats } from "../../model/stats.ts";
@@ -74,10 +74,7 @@ test("a query that began before the indexes were extended uses none of them for 
   const access = { stats: newScanStats() };
   const { groups, key, firstPart } = lister.createSpan(foreign!)!.indexed!;
   const tables = await Promise.all(groups.map(({ listRuns }) => listRuns(access)));
-  assert.deepEqual(
-    [firstPart, tables.filter(({ keys }) => keys.includes(key)).length],
-    [0, 3],
-  );
+  assert.deepEqual([firstPart, tables.filter(({ keys }) => keys.includes(key)).length], [0, 3]);
   // The file now has other bytes, so the scan must fall back to the text.
   await assert.rejects(before.groups[0]!.listRuns(access), /replaced/);
 });
@@ -160,24 +157,41 @@ test("a query searches only the parts from a chunk's first to its last", async (
   );
 });
 
-test("parts are rewritten no faster than they are indexed", async (t) => {
+/** Makes six indexed parts whose rows are nearly all stored, and returns once the first is rewritten. */
+async function startWithWaste(
+  t: TestContext,
+  onIndexing: (testbed: Testbed) => Promise<never> | undefined,
+) {
   configureFastPaths("parts.wastedBuffers=0");
   t.after(() => configureFastPaths(""));
   const testbed = new Testbed(undefined, { indexVisibilityDelayMs: 0, chunkRetainPeriodMs: 0 });
-  const unindexedCounts: number[] = [];
-  testbed.offloadIndexing = () =>
-    void unindexedCounts.push(testbed.ingester.lines.parts.filter(({ index }) => !index).length);
+  let isFilled = false;
+  testbed.offloadIndexing = () => (isFilled ? onIndexing(testbed) : undefined);
   await testbed.start();
-  for (const second of [1n, 2n, 3n]) {
+  for (let second = 1n; second <= 6n; second++) {
     await testbed.push("a", "large", [[START + second * SECOND, "x".repeat(1000)]]);
     await testbed.push("a", "small", [[START + second * SECOND, "x"]]);
     await testbed.index();
   }
+  isFilled = true;
   await testbed.lifecycle.flushSelected(({ bytes }) => bytes > 1000);
-  await testbed.wait(60);
-  assert.deepEqual(
-    testbed.ingester.lines.parts.map(({ generation }) => generation),
-    [1, 1, 1],
-  );
+  for (let second = 0; second < 60 && testbed.ingester.lines.parts[0]!.generation === 0; second++)
+    await testbed.wait(1);
+  return testbed;
+}
+
+test("parts are rewritten no faster than they are indexed", async (t) => {
+  const unindexedCounts: number[] = [];
+  const testbed = await startWithWaste(t, ({ ingester }) => {
+    unindexedCounts.push(ingester.lines.parts.filter(({ index }) => !index).length);
+    return undefined;
+  });
+  await testbed.wait(10);
   assert.deepEqual(unindexedCounts, [1, 1, 1, 1, 1, 1]);
+});
+
+test("rewrites stop waiting for an indexer that does not keep up", async (t) => {
+  const testbed = await startWithWaste(t, () => new Promise(() => {}));
+  await testbed.wait(5);
+  assert.ok(testbed.ingester.lines.parts.every(({ generation }) => generation === 1));
 });
