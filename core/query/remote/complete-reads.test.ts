@@ -99,3 +99,15 @@ test("a later fetch warns if it depends on an ingester that has restarted meanwh
   await fetchLater();
   assert.match(warnings.join(), /may be missing/);
 });
+
+test("a later fetch includes a further ingester in place of one that no longer counts", async () => {
+  for (const change of [{ epoch: "second" }, { isIncomplete: true }]) {
+    const { statuses, read } = setup();
+    const { fetchLater, warnings } = await read();
+    // The read has not heard from this one, so it counts only if it has been running for long.
+    statuses[2]!.epoch = "";
+    Object.assign(statuses[0]!, change);
+    assert.ok((await fetchLater()).includes("ingester-2"));
+    assert.deepEqual(warnings, []);
+  }
+});

@@ -94,9 +94,8 @@ export class CompleteReads {
     for (let attempt = 1; ; attempt++) {
       const ringChanges = this.#ringChanges;
       const hasOtherMembers = () => required !== undefined || ringChanges !== this.#ringChanges;
-      const members = required && { instances: required, maxErrors: 0 };
-      const quorum = members
-        ? new Quorum(() => members, this.#deps, toCallOptions(select))
+      const quorum: Quorum = required
+        ? this.#requireAll(required, select)
         : this.createQuorum(select);
       let outcome: CompleteRead<T> & { holders: readonly RingIdentity[]; gaps: RingIdentity[] };
       try {
@@ -148,17 +147,33 @@ export class CompleteReads {
   ): ReplicaAccess["callLater"] {
     return async (call) => {
       const { holders, listed } = getCoverage();
-      const later = quorum.fork();
-      const result = await call(later);
-      const { statuses } = await requestStatuses(later, STATUS_ONLY);
-      quorum.preferred = later.preferred;
       // An ingester in a new epoch may lack lines that were stored after the query's listing.
-      const unchanged = [...statuses].filter(
-        ([id, status]) => !status?.epoch || status.epoch === listed.get(id)?.epoch,
-      );
-      this.#warnOfGaps(select, this.#findGaps(holders, new Map(unchanged)));
-      return result;
+      const isUnchanged = (id: string, status: ReplicaStatus | undefined) =>
+        !status?.epoch || status.epoch === listed.get(id)?.epoch;
+      const attempt = async (later: Quorum) => {
+        const result = await call(later);
+        const { statuses } = await requestStatuses(later, STATUS_ONLY);
+        quorum.preferred = later.preferred;
+        const unchanged = [...statuses].filter(([id, status]) => isUnchanged(id, status));
+        return { result, gaps: this.#findGaps(holders, new Map(unchanged)) };
+      };
+      let outcome = await attempt(quorum.fork());
+      // The ring's quorum is too small if one of the holders has left the ring or restarted since.
+      const required =
+        outcome.gaps.length > 0 && (await this.#findSufficient(select, holders, isUnchanged));
+      if (required) {
+        outcome = await attempt(this.#requireAll(required, select)).catch((error) => {
+          if (!(error instanceof Unavailable)) throw error;
+          return outcome;
+        });
+      }
+      this.#warnOfGaps(select, outcome.gaps);
+      return outcome.result;
     };
+  }
+
+  #requireAll(instances: readonly RingIdentity[], select: Select): Quorum {
+    return new Quorum(() => ({ instances, maxErrors: 0 }), this.#deps, toCallOptions(select));
   }
 
   #noteStatuses(select: Select, statuses: Statuses): Coverage {
@@ -208,7 +223,11 @@ export class CompleteReads {
   }
 
   /** Returns the members that respond, or undefined if even all of them are not enough. */
-  async #findSufficient(select: Select, members: readonly RingIdentity[]) {
+  async #findSufficient(
+    select: Select,
+    members: readonly RingIdentity[],
+    isUsable = (_id: string, _status: ReplicaStatus | undefined) => true,
+  ) {
     const done = new AbortController();
     const options = { ...toCallOptions(select), signal: done.signal, timeoutMs: PROBE_TIMEOUT_MS };
     const statuses = new Map<string, ReplicaStatus | undefined>();
@@ -219,7 +238,7 @@ export class CompleteReads {
         STATUS_ONLY,
         options,
       );
-      statuses.set(id, status);
+      if (isUsable(id, status)) statuses.set(id, status);
       if (this.#findGaps(members, statuses).length === 0) done.abort();
     };
     await Promise.allSettled(members.map(probe));
