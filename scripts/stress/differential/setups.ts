@@ -613,8 +613,12 @@ async function pushInSlices(url: string, streams: readonly Stream[]): Promise<vo
   const slices = 50;
   const lateSlice = 30;
   const order = Array.from({ length: slices }, (_, slice) => slice).toSpliced(lateSlice, 1);
-  for (const slice of [...order, lateSlice])
-    await push(url, timeSlice(streams, slice / slices, (slice + 1) / slices));
+  // One unusual stream keeps a whole push out of the push kernel, so some slices go app by app.
+  const byApp = [...Map.groupBy(streams, ({ labels }) => labels.app).values()];
+  for (const slice of [...order, lateSlice]) {
+    for (const group of slice % 2 === 0 ? [streams] : byApp)
+      await push(url, timeSlice(group, slice / slices, (slice + 1) / slices));
+  }
   const repeated = streams.filter((_, index) => index % 4 === 0);
   await push(url, timeSlice(repeated, 0.9, 0.95));
 }
