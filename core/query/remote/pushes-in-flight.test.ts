@@ -105,10 +105,10 @@ test("a replica that is a push ahead reads only that push", async (t) => {
     const { querier, ingesters } = await createCluster(createQuietStreams(0, 19), latest, [1, 2]);
     for (const [rank, { ingester }] of ingesters.members.entries())
       ingester.ownership!.locate = () => ({ rank, others: [], view: {} });
-    finish.mock.resetCalls();
+    const before = finish.mock.callCount();
     await runRangeQuery(querier, query);
     // The owner has 19 lines of each stream, and the others one more.
-    const counts = new Set(finish.mock.calls.map(({ result }) => sumRows(result!)));
+    const counts = new Set(finish.mock.calls.slice(before).map(({ result }) => sumRows(result!)));
     assert.deepEqual(counts, new Set([19, 1]), query);
   }
 });
